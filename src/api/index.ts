@@ -10,6 +10,7 @@ export {
   type ThreadFigures,
   withAccess,
 } from "./admin/index.ts";
+export { Contenders } from "./concurrency/contenders.ts";
 export { Gateway, isWebSocketUpgrade } from "./gateway/index.ts";
 export { answerPages, type DirectRoute, type HttpListener, serveDirectly } from "./http/index.ts";
 export { apiMethods } from "./methods.ts";

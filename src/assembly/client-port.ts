@@ -3,6 +3,7 @@
 import {
   apiMethods,
   ClientNames,
+  Contenders,
   type DirectRoute,
   Gateway,
   type HttpListener,
@@ -50,6 +51,8 @@ interface ClientPortOptions {
 interface ClientPort {
   readonly listeners: ClientListeners;
   readonly rpc: ClientThreads;
+  /** To be stopped before the member. */
+  readonly contenders: Contenders;
 }
 
 /** What the protocols of the port share. */
@@ -63,7 +66,7 @@ interface PortParts extends ClientPortOptions {
 export function buildClientPort(options: ClientPortOptions): ClientPort {
   const { config, member, tls, clock, random, logger } = options;
   const passwords = new Passwords({ cost: config.bcryptCost });
-  const served = apiMethods({
+  const context = {
     member,
     clock,
     random,
@@ -71,7 +74,9 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     slowRequestMs: config.warningUnaryRequestDurationMs,
     watchProgressMs: config.watchProgressNotifyIntervalMs || defaultProgressMs,
     passwords,
-  });
+  };
+  const contenders = new Contenders(context);
+  const served = apiMethods(context, contenders);
   const methods = servedWhenReady(
     served,
     (f) => member.whenReady(f),
@@ -91,9 +96,9 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   member.state.onClosedChange(() => {
     if (member.isClosed) rpc.goAway();
   });
-  member.health.onChange(() => rpc.setAway(member.health.isOut));
+  member.health.onChange(() => rpc.setAway(member.health.isAway));
   member.health.onLeaderless = () => rpc.goAway();
-  return { listeners, rpc };
+  return { listeners, rpc, contenders };
 }
 
 /** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */

@@ -3,7 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { Metrics, Pprof, type Spans } from "../api/index.ts";
+import { type Contenders, Metrics, Pprof, type Spans } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
 import { type ClusterId, hexId, type MemberId } from "../core/types.ts";
 import {
@@ -146,6 +146,7 @@ class ServerProcess {
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
   #member: Member | undefined;
+  #contenders: Contenders | undefined;
   #rpc: ClientThreads | undefined;
   #transport: Transport | undefined;
   #peerListener: PeerListener | undefined;
@@ -410,7 +411,7 @@ class ServerProcess {
       this.#logger.info("pprof is enabled", { path: "/debug/pprof" });
     }
     this.#spans = await openTracing(this.#config, this.#clock, this.#logger);
-    const { listeners, rpc } = buildClientPort({
+    const { listeners, rpc, contenders } = buildClientPort({
       config: this.#config,
       env: this.#env,
       member,
@@ -425,6 +426,7 @@ class ServerProcess {
     });
     this.#clientListeners = listeners;
     this.#rpc = rpc;
+    this.#contenders = contenders;
     await listeners.listen(rpc);
   }
 
@@ -467,7 +469,7 @@ class ServerProcess {
     const drained = this.#rpc?.drain(drainMs, archiverCalls);
     // Calls that still wait, for example for a leader, get an error before their connection closes.
     const cancel = this.#clock.after(drainMs / 2, () => void this.#member?.stop());
-    await drained;
+    await Promise.all([drained, this.#contenders?.stop()]);
     cancel();
     await this.#member?.stop();
     await this.#rpc?.close();

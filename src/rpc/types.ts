@@ -164,7 +164,7 @@ export interface PageRequest {
   readonly body: StreamCall;
   /** Status and headers of the answer, once, before its body; names in lower case. `connection: close` becomes a GOAWAY. */
   begin(status: number, fields: readonly string[]): void;
-  /** Resets the stream, so the client cannot mistake a partial response for a complete one. */
+  /** Resets the stream, so the client cannot mistake a partial response for a complete one. Before `begin`, it also sends GOAWAY. */
   abort(): void;
 }
 

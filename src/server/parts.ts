@@ -192,7 +192,7 @@ function createServices(log: LogParts): MemberParts {
     membership: createMembership(log),
     leases: createLeases(log, proposals, leadership),
     publisher,
-    health: createHealth(log, leadership, publisher),
+    health: createHealth(log, leadership, publisher, reads),
     corruption: createCorruption(log, proposals, reads),
     memory: createMemoryAlarm(log, proposals),
     checkpoints: new IndexCheckpoints({
@@ -499,15 +499,22 @@ function createPublisher(parts: LogParts, proposals: Proposals, leadership: Lead
   });
 }
 
-function createHealth(parts: LogParts, leadership: Leadership, publisher: Publisher): Health {
-  const { node, options, askPeer } = parts;
+function createHealth(
+  parts: LogParts,
+  leadership: Leadership,
+  publisher: Publisher,
+  reads: Reads,
+): Health {
+  const { node, options, askPeer, transport } = parts;
   const { clock, logger, onFatal } = parts.ports;
   return new Health({
-    ...{ node, options, askPeer, leadership, clock, logger, onFatal },
+    ...{ node, options, askPeer, transport, leadership, clock, logger, onFatal },
     cluster: parts.state.cluster,
     wal: parts.booted.wal,
     appliedIndex: () => parts.applier.appliedIndex,
     isPublished: () => publisher.isReady,
+    aheadShare: () => Math.max(parts.loop.aheadShare, parts.state.backend.dirtyShare),
+    readWaitMs: () => reads.diskWaitMs,
   });
 }
 

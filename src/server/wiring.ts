@@ -15,7 +15,9 @@ export function connectParts(parts: MemberParts): void {
   connectSnapshots(parts);
   keepEngineBehindLog(parts);
   parts.health.onChange(() => {
-    if (parts.health.isOut) parts.v2.steppedAside();
+    if (!parts.health.isOut) return;
+    parts.v2.steppedAside();
+    parts.reads.steppedAside();
   });
   parts.state.onClosedChange(() => {
     parts.leases.closedChanged();

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import { ClientsClient, type usagepb } from "../../src/client/clients/index.ts";
 import { Client } from "../../src/client/index.ts";
-import { v3lockpb } from "../../src/proto/index.ts";
+import { v3electionpb, v3lockpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { memberOptions, startMember, tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
@@ -75,11 +75,14 @@ test("with authentication, requests count for their user, and the metrics name i
   await assert.rejects(new ClientsClient(connect()).caps(), /user name is empty/);
 });
 
-test("a user over its cap can still release a lock", async () => {
+test("a user over its cap can still unlock and resign, but deletes no other key that way", async () => {
   await using stack = new AsyncDisposableStack();
   const { member, connect, setCap } = await serve(stack);
   const admin = connect();
-  await admin.kv.put("lock/1", "");
+  const { id: lease } = await admin.lease.grant(600);
+  const [lock, vote] = [`lock/${lease.toString(16)}`, `vote/${lease.toString(16)}`];
+  for (const key of ["lock/1", lock, vote]) await admin.kv.put(key, "", { lease });
+  const leader = v3electionpb.newLeaderKey({ key: Buffer.from(vote), rev: member.kv.revision });
   await setCap({ user: "root", bytes: 1, reportOnly: true });
   await admin.auth.userAdd("root", "p");
   await admin.auth.userGrantRole("root", "root");
@@ -94,8 +97,45 @@ test("a user over its cap can still release a lock", async () => {
     encode: v3lockpb.encodeUnlockRequest,
     decode: v3lockpb.decodeUnlockResponse,
   };
+  const resign = {
+    path: "/v3electionpb.Election/Resign",
+    idempotent: true,
+    encode: v3electionpb.encodeResignRequest,
+    decode: v3electionpb.decodeResignResponse,
+  };
+  await user.call(unlock, { key: Buffer.from(lock) });
+  await user.call(resign, { leader });
+  assert.deepEqual([overCap(), member.state.lessor.keyCount(lease)], [before, 1]);
   await user.call(unlock, { key: Buffer.from("lock/1") });
-  assert.deepEqual([overCap(), member.kv.lookUp("lock/1")], [before, undefined]);
+  assert.deepEqual([overCap(), member.state.lessor.keyCount(lease)], [before + 1, 0]);
+});
+
+test("a Campaign leaves no key if its caller may no longer delete it", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { member, connect } = await serve(stack);
+  const anonymous = connect();
+  const [first, second] = [await anonymous.lease.grant(600), await anonymous.lease.grant(600)];
+  const campaign = {
+    path: "/v3electionpb.Election/Campaign",
+    idempotent: false,
+    encode: v3electionpb.encodeCampaignRequest,
+    decode: v3electionpb.decodeCampaignResponse,
+  };
+  const name = Buffer.from("vote");
+  await anonymous.auth.userAdd("root", "p");
+  await anonymous.auth.userGrantRole("root", "root");
+  await anonymous.call(campaign, { name, value: name, lease: first.id });
+  const waiting = anonymous.call(
+    campaign,
+    { name, value: name, lease: second.id },
+    { timeoutMs: 120_000 },
+  );
+  const refused = assert.rejects(waiting, /user name is empty/);
+  await until("the second candidate to wait", () => member.kv.watches.watcherCount === 1);
+  await anonymous.auth.enable();
+  await connect({ name: "root", password: "p" }).lease.revoke(first.id);
+  await refused;
+  assert.equal(member.state.lessor.keyCount(second.id), 0);
 });
 
 test("caps that are set at once are all kept, are hidden from clients, and outlast a restart", async () => {

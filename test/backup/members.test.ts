@@ -12,6 +12,7 @@ const view = (endpoint: string, change: Partial<MemberView> = {}): MemberView =>
   isLeader: false,
   isLearner: false,
   isClosed: false,
+  hasSteppedAside: false,
   alarms: new Set(),
   dbBytes: 0,
   ...change,
@@ -43,4 +44,9 @@ test("rankMembers() leaves out learners and members whose data is known to diffe
 test("rankMembers() asks members whose stream broke last", () => {
   const views = [view("a"), view("b", { isLeader: true }), view("c", { applied: 100 })];
   assert.deepEqual(ranked(views, ["a"]), ["b", "c", "a"]);
+});
+
+test("rankMembers() asks a member that has stepped aside after all others", () => {
+  const views = [view("a", { hasSteppedAside: true }), view("b", { isLeader: true })];
+  assert.deepEqual(ranked(views, ["b"]), ["b", "a"]);
 });

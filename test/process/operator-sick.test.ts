@@ -7,6 +7,7 @@ import { freePorts } from "../../rigs/free-ports.ts";
 import { LoopDisk, obstacle } from "../../rigs/loop-disk.ts";
 import { Member, quoin } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
+import { Client } from "../../src/client/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { ClientAdmin } from "../../src/operator/etcd/index.ts";
 import { tempDir } from "./backup-rig.ts";
@@ -45,6 +46,15 @@ test("a member on a frozen disk has a status with its cause, also for a new logi
   const known = connect();
   const { memberId } = await until("a first status", known);
   await disk.freeze();
+  const hung = await until("the member to be sick", async () => {
+    const answer = await known();
+    return answer.sick !== undefined && answer;
+  });
+  assert.deepEqual([hung.sick?.cause, hung.errors], ["DiskHung", []]);
+  const endpoints = members.slice(1).map(({ endpoint }) => endpoint);
+  using others = new Client({ endpoints, user: root });
+  // This is more than the member can apply ahead of its disk.
+  for (let i = 0; i < 4; i++) await until("a put", () => others.kv.put("k", Buffer.alloc(1 << 20)));
   for (const ask of [known, connect()]) {
     const status = await until("the member to be out", async () => {
       const answer = await ask();

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -69,6 +71,13 @@ class Scene implements AsyncDisposable {
       const { cause = "", out } = JSON.parse((await this.page("/quoin/log")).text).sick ?? {};
       return (out ? `${cause} out` : cause) === wanted;
     });
+  }
+
+  /** Writes more than the first member can apply ahead of its hung disk, and waits until it is out. */
+  async outrun(more: Partial<ClientOptions> = {}): Promise<void> {
+    using others = this.client(this.members.slice(1), more);
+    for (let i = 0; i < 4; i++) await others.kv.put("large", Buffer.alloc(1 << 20));
+    await this.untilState("DiskHung out");
   }
 
   async untilOtherLeads(): Promise<void> {
@@ -150,13 +159,17 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   };
   const contenders = async (): Promise<number> =>
     (await all.kv.get("lock/", { prefix: true })).kvs.length;
+  // The first JSON request loads its schemas, which can cost the leadership on a starved machine.
+  await fetch(`${sick.endpoint}/v3/maintenance/status`, { method: "POST" });
+  await sick.lead(members);
   await lock();
-  const waiter = lock();
+  const waiter = lock().then((response) => response.text(), String);
   await until("a second contender", async () => (await contenders()) === 2);
   await scene.disk.freeze();
   await scene.untilState("DiskHung out");
   await scene.untilOtherLeads();
-  assert.deepEqual([(await waiter).status, await contenders()], [503, 1]);
+  assert.match(await waiter, /fetch failed/);
+  await until("the waiter's key to go", async () => (await contenders()) === 1);
 
   await all.kv.put("k", "after");
   assert.equal(Buffer.from((await first).value?.events[0].kv.value).toString(), "after");
@@ -171,7 +184,7 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   const read = only.kv.get("k", { timeoutMs: 3000 });
   await assert.rejects(read, (error) => isEtcdError(error, "SteppedAside"));
   assert.match(`${(await all.maintenance.status(sick.endpoint)).errors}`, /aside.*\(DiskHung\)/);
-  assert.equal((await fetch(`${sick.endpoint}/v2/keys/k`)).status, 503);
+  await assert.rejects(fetch(`${sick.endpoint}/v2/keys/k`), /fetch failed/);
   assert.equal((await scene.page("/livez")).status, 200);
   for (const path of ["/readyz", "/health"]) {
     const { status, text } = await scene.page(path);
@@ -189,6 +202,41 @@ test("a frozen leader steps aside, says why, and returns", { skip }, async () =>
   await assertSameHash(scene, all);
 });
 
+test("a frozen follower serves while it can, and then still renews leases", { skip }, async (t) => {
+  await using scene = await Scene.of();
+  const { sick, members } = scene;
+  await (members[1] as Member).lead(members);
+  using others = scene.client(members.slice(1));
+  const { id } = await others.lease.grant(15);
+  const keeper = scene.etcdctl([sick], "lease", "keep-alive", id.toString(16));
+  keeper.catch(() => undefined);
+  t.after(() => keeper.child.kill());
+  let printed = "";
+  keeper.child.stdout?.on("data", (text) => {
+    printed += text;
+  });
+  const renewals = (): number => printed.split("keepalived").length - 1;
+  await until("a renewal", () => renewals() > 0);
+  const post = (path: string, json: object): Promise<Response> =>
+    fetch(`${sick.endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify(json) });
+
+  await scene.disk.freeze();
+  await until("the member to be unready", async () => (await scene.page("/readyz")).status === 503);
+  await scene.etcdctl([sick], "put", "k", "v");
+  assert.match(await (await post("kv/range", { key: btoa("k") })).text(), /"count":"1"/);
+
+  await scene.outrun();
+  const before = renewals();
+  await until("renewals on the stream of etcd's client", () => renewals() >= before + 2);
+  assert.match(await (await post("lease/keepalive", { ID: `${id}` })).text(), /"TTL":"15"/);
+  for (const path of ["kv/range", "watch"]) await assert.rejects(post(path, {}), /fetch failed/);
+  const session = connect(sick.endpoint);
+  t.after(() => session.destroy());
+  const stream = session.request({ ":method": "POST", ":path": "/v3/kv/range" }).end("{}");
+  stream.on("error", () => undefined).on("response", () => assert.fail("HTTP/2 got an answer"));
+  await once(session, "goaway");
+});
+
 test("with TLS, passwords and client threads, clients log in beside a frozen follower", {
   skip,
 }, async () => {
@@ -198,8 +246,9 @@ test("with TLS, passwords and client threads, clients log in beside a frozen fol
   await scene.etcdctl(scene.members, "user", "add", "root:secret");
   await scene.etcdctl(scene.members, "auth", "enable");
   await scene.disk.freeze();
-  await scene.untilState("DiskHung out");
-  using all = scene.client(scene.members, { user: { name: "root", password: "secret" } });
+  const user = { name: "root", password: "secret" };
+  await scene.outrun({ user });
+  using all = scene.client(scene.members, { user });
   await all.kv.put("k", "v");
   const put = ["--user=root:secret", "put", "k", "v"];
   for (let i = 0; i < 6; i++) await scene.etcdctl(scene.members, ...put);
@@ -216,7 +265,7 @@ test("a write that a member applied ahead of its log comes back from the others 
   scene.slow.setDelay(60_000);
   using only = scene.client([scene.sick]);
   const { header } = await only.kv.put("ahead", "v");
-  await scene.untilState("DiskHung out");
+  await scene.outrun();
   await scene.sick.stop("SIGKILL");
   scene.slow.setDelay(0);
   scene.sick.start();

@@ -6,7 +6,7 @@ import { MessageType } from "../../src/core/raft/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { Story } from "./l2/story.ts";
 import type { MemberSwarm } from "./l2/swarm.ts";
-import { urlOf } from "./l2/transport.ts";
+import { sideLine, urlOf } from "./l2/transport.ts";
 
 class SickStory extends Story {
   #keys = 0;
@@ -27,6 +27,12 @@ class SickStory extends Story {
     return { outs: sum("outs"), handOvers: sum("handOvers") };
   }
 
+  /** Cuts the link between two members in both directions. */
+  part(a: number, b: number): void {
+    this.w.cut(a, b);
+    this.w.cut(b, a);
+  }
+
   /** Puts through one member every 20 ms. Returns the longest wait in milliseconds. */
   async write(slot: number, forMs: number, value = Buffer.alloc(100)): Promise<number> {
     const { world } = this.w;
@@ -42,16 +48,17 @@ class SickStory extends Story {
   }
 }
 
+const allKeys = rpcpb.newRangeRequest({ key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
 const nothingMoved = { outs: 0, handOvers: 0 };
 
 for (const [role, slot] of [
   ["leader", 1],
   ["follower", 2],
 ] as const) {
-  test(`an idle ${role} whose disk hangs is out within 4 s, and returns after the thaw`, async () => {
+  test(`an idle ${role} whose disk hangs is aside within 4 s, is out under load, and returns after the thaw`, async () => {
     using story = await SickStory.of();
     story.host(slot).disk.hang();
-    await story.within(4000, () => story.member(slot).health.isOut && story.leader !== slot);
+    await story.within(4000, () => story.member(slot).health.isAside && story.leader !== slot);
     assert.ok((await story.write(3, 60_000)) < 50);
     assert.equal(story.states[slot - 1], "DiskHung out");
     story.host(slot).disk.thaw();
@@ -118,7 +125,8 @@ test("nothing moves while all disks hang, nor when they thaw one after another",
 test("a member that the majority needs stays, and one that is out returns to its clients", async () => {
   using story = await SickStory.of();
   story.host(2).disk.hang();
-  await story.within(4000, () => story.member(2).health.isOut);
+  await story.write(1, 4000, Buffer.alloc(1000));
+  assert.ok(story.member(2).health.isOut);
   story.host(3).crash();
   await story.within(4000, () => !story.member(2).health.isOut);
   story.host(1).disk.hang();
@@ -220,3 +228,114 @@ test("a slow disk that takes many syncs for one batch is not taken for hung", as
   await story.pass(20_000);
   assert.equal(story.w.witness.said.get("sending clients to the other members"), undefined);
 });
+
+test("a hung follower serves while it can apply ahead", async () => {
+  using story = await SickStory.of(3, { writeBehind: undefined });
+  story.host(2).disk.hang();
+  for (let i = 0; i < 60; i++, await story.pass(1000)) assert.ok((await story.write(2, 1)) < 20);
+  assert.equal(await story.call((reply) => story.member(2).linearize(reply)), undefined);
+  assert.deepEqual([story.states[1], story.counts], ["DiskHung", nothingMoved]);
+});
+
+for (const [limit, valueBytes, settings] of [
+  ["appends", 10, { writeBehind: undefined }],
+  ["bytes of the log", 20_000, { writeBehind: undefined }],
+  ["unwritten rows", 500, { writeBehind: { dirtyBytesMax: 300_000 } }],
+] as const) {
+  test(`a hung follower sends its clients away before its limit of ${limit} delays one`, async () => {
+    using story = await SickStory.of(3, settings);
+    const { health } = story.member(2);
+    story.host(2).disk.hang();
+    let whileAway = 0;
+    while (!health.isOut) {
+      assert.ok((await story.write(2, 1, Buffer.alloc(valueBytes))) < 50);
+      if (health.isAway) whileAway++;
+    }
+    assert.ok(whileAway > 5, "calls that cross the GOAWAY are served");
+    assert.ok((await story.write(2, 500, Buffer.alloc(valueBytes))) < 50);
+  });
+}
+
+test("a hung follower is out once a new leader waits for its answer, also without a write", async () => {
+  using story = await SickStory.of();
+  story.host(2).disk.hang();
+  await story.pass(10_000);
+  await story.lead(3);
+  await story.within(400, () => story.member(2).health.isOut);
+});
+
+test("a read that waits for a hung disk is refused, and takes the member out", async () => {
+  using story = await SickStory.of(3, { tierBytes: 1, slabBytes: 1024 });
+  await story.write(1, 1000, Buffer.alloc(2000));
+  await story.pass(2000);
+  story.host(2).disk.hang();
+  story.host(2).engines.faults.readsStallUntilUs = story.w.world.nowUs + 20_000_000;
+  await story.pass(10_000);
+  assert.equal(story.states[1], "DiskHung");
+  const codes: unknown[] = [];
+  story.member(2).reads.range(allKeys, (error) => codes.push(error?.code));
+  await story.within(1000, () => codes.length > 0);
+  await story.pass(15_000);
+  assert.deepEqual([codes, story.states[1]], [["SteppedAside"], "DiskHung out"]);
+});
+
+test("a write txn with reads of 6 s is answered, and takes out only the first member that gets it", async () => {
+  using story = await SickStory.of(3, { tierBytes: 1, slabBytes: 1024 });
+  await story.write(1, 1000, Buffer.alloc(2000));
+  await story.pass(2000);
+  const requestPut = rpcpb.newPutRequest({ key: Buffer.from("x") });
+  const success = [{ requestRange: allKeys }, { requestPut }].map((op) => rpcpb.newRequestOp(op));
+  const txn = rpcpb.newTxnRequest({ success });
+  const encoded = rpcpb.encodeTxnRequest(txn);
+  for (const slot of [2, 3, 1]) {
+    story.host(slot).engines.faults.readsStallUntilUs = story.w.world.nowUs + 6_000_000;
+    const { proposals } = story.member(slot);
+    assert.equal(await story.call((reply) => proposals.txn(txn, encoded, reply)), undefined);
+  }
+  assert.deepEqual([story.states, story.counts], [["", "", ""], { outs: 1, handOvers: 0 }]);
+});
+
+for (const trouble of ["slow", "hung"]) {
+  test(`a ${trouble} leader stays while its followers cannot reach each other`, async () => {
+    using story = await SickStory.of();
+    story.part(2, 3);
+    if (trouble === "hung") story.host(1).disk.hang();
+    else story.host(1).disk.faults.slowUs = 100_000;
+    await story.pass(30_000);
+    for (const slot of [1, 2, 3]) assert.ok((await story.write(slot, 1)) < 50);
+    assert.deepEqual([story.leader, story.counts], [1, nothingMoved]);
+  });
+}
+
+test("a sick leader of five hands over to the follower that reaches all others", async () => {
+  using story = await SickStory.of(5);
+  story.part(2, 3);
+  story.part(3, 5);
+  story.host(1).disk.faults.slowUs = 100_000;
+  await story.pass(30_000);
+  assert.deepEqual([story.leader, story.counts.handOvers], [4, 1]);
+});
+
+test("a leader that is out hands over even if that leaves one follower of five without a leader", async () => {
+  using story = await SickStory.of(5);
+  story.part(2, 3);
+  story.part(4, 5);
+  story.host(1).disk.hang();
+  await story.pass(10_000);
+  assert.equal(story.leader, 1);
+  await story.write(2, 1, Buffer.alloc(30_000));
+  await story.within(3000, () => (story.leader ?? 1) > 1);
+});
+
+for (const isDead of [false, true]) {
+  test(`a hung leader ${isDead ? "does not count a dead" : "counts a live"} follower whose report is lost`, async () => {
+    using story = await SickStory.of();
+    story.w.network.cut(1 + sideLine, 2 + sideLine);
+    story.host(1).disk.hang();
+    await story.write(3, 1);
+    // A process that is paused keeps its connections, as does a machine that has lost power.
+    if (isDead) story.w.world.pause(story.host(2).actor);
+    await story.pass(10_000);
+    assert.deepEqual([story.leader === 1, story.counts.handOvers], [isDead, isDead ? 0 : 1]);
+  });
+}

@@ -8,52 +8,50 @@ import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { LocalClient } from "../local/index.ts";
 import { decodeOrFail, openStream } from "../v3/context.ts";
 import type { ApiContext } from "../v3/types.ts";
-import { isNew } from "./lock.ts";
-import { failWith, keyOf, prefixOf, recipeMethod, storeFor } from "./recipe.ts";
-import { prefixEnd, RecipeError, type RecipeStore } from "./store.ts";
+import { type Contenders, enter } from "./contenders.ts";
+import { failWith, isStill, prefixOf, recipeMethod, storeFor } from "./recipe.ts";
+import { prefixEnd, type RecipeClients, RecipeError, type RecipeStore } from "./store.ts";
 
-export function electionMethods(ctx: ApiContext, client: LocalClient): [string, Method][] {
+export function electionMethods(
+  ctx: ApiContext,
+  clients: RecipeClients,
+  contenders: Contenders,
+): [string, Method][] {
   const pb = v3electionpb;
   const name = (method: string): string => `/v3electionpb.Election/${method}`;
   return [
-    [name("Campaign"), recipeMethod(ctx, client, pb.decodeCampaignRequest, campaign)],
-    [name("Proclaim"), recipeMethod(ctx, client, pb.decodeProclaimRequest, proclaim)],
-    [name("Leader"), recipeMethod(ctx, client, pb.decodeLeaderRequest, leader)],
-    [name("Resign"), recipeMethod(ctx, client, pb.decodeResignRequest, resign)],
+    [
+      name("Campaign"),
+      recipeMethod(ctx, clients, pb.decodeCampaignRequest, (store, request) =>
+        campaign(contenders, store, request),
+      ),
+    ],
+    [name("Proclaim"), recipeMethod(ctx, clients, pb.decodeProclaimRequest, proclaim)],
+    [name("Leader"), recipeMethod(ctx, clients, pb.decodeLeaderRequest, leader)],
+    [
+      name("Resign"),
+      recipeMethod(ctx, clients, pb.decodeResignRequest, resign, (request) => request.leader?.key),
+    ],
     [
       name("Observe"),
-      { kind: "stream", type: "server_stream", open: (call) => observe(ctx, client, call) },
+      { kind: "stream", type: "server_stream", open: (call) => observe(ctx, clients.capped, call) },
     ],
   ];
 }
 
 /** Waits until all earlier candidates have gone. */
 async function campaign(
+  contenders: Contenders,
   store: RecipeStore,
   { name, value, lease: wanted }: v3electionpb.CampaignRequest,
 ): Promise<Uint8Array> {
   const lease = await store.lease(wanted);
-  const prefix = prefixOf(name);
-  const key = keyOf(prefix, lease);
-  const requestPut = rpcpb.newPutRequest({ key, value, lease });
-  const asked = await store.txn({
-    compare: [isNew(key)],
-    success: [rpcpb.newRequestOp({ requestPut })],
-    failure: [rpcpb.newRequestOp({ requestRange: rpcpb.newRangeRequest({ key }) })],
-  });
-  const [earlier] = asked.responses[0]?.responseRange?.kvs ?? [];
-  const rev = earlier?.createRevision ?? asked.header?.revision ?? (0 as Revision);
-  const candidate = v3electionpb.newLeaderKey({ name, key, rev, lease });
-  try {
-    if (earlier !== undefined && Buffer.compare(earlier.value, value) !== 0) {
-      await announce(store, candidate, value);
-    }
-    await store.untilOldestIs(prefix, rev);
-  } catch (error) {
-    if (store.isAbandoned) await withdraw(store.detached, candidate).catch(() => undefined);
-    throw error;
-  }
-  return v3electionpb.encodeCampaignResponse({ header: asked.header, leader: candidate });
+  const contender = { name, lease, value };
+  const place = await enter(store, contender);
+  const won = await contenders.untilFirst(store, contender, place);
+  if (won === undefined) throw new RecipeError(Status.unknown, "election: not leader");
+  const elected = v3electionpb.newLeaderKey({ name, key: won.key, rev: won.createRevision, lease });
+  return v3electionpb.encodeCampaignResponse({ header: place.header, leader: elected });
 }
 
 async function proclaim(
@@ -113,14 +111,6 @@ function given(leaderKey: v3electionpb.LeaderKey | undefined): v3electionpb.Lead
   if (leaderKey !== undefined) return leaderKey;
   throw new RecipeError(Status.unknown, '"leader" field must be provided');
 }
-
-const isStill = (key: Uint8Array, createRevision: Revision): rpcpb.Compare =>
-  rpcpb.newCompare({
-    key,
-    target: rpcpb.CompareTarget.CREATE,
-    result: rpcpb.CompareResult.EQUAL,
-    createRevision,
-  });
 
 function observe(ctx: ApiContext, client: LocalClient, call: StreamCall): void {
   const gone = { release: (): void => undefined };

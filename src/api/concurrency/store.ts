@@ -34,37 +34,38 @@ const passedOn = (failure: LocalFailure): RecipeError =>
     failure.message,
   );
 
+/** Only the release of a contender's key is free of the user's cap. */
+export interface RecipeClients {
+  readonly capped: LocalClient;
+  readonly uncapped: LocalClient;
+}
+
 export class RecipeStore {
   readonly #client: LocalClient;
   readonly #origin: Origin;
-  readonly #signal: AbortSignal | undefined;
+  readonly #signal: AbortSignal;
 
-  constructor(client: LocalClient, origin: Origin, signal: AbortSignal | undefined) {
+  constructor(client: LocalClient, origin: Origin, signal: AbortSignal) {
     this.#client = client;
     this.#origin = origin;
     this.#signal = signal;
   }
 
-  /** A store for cleaning up after the caller has gone. Only the server's own timeouts apply. */
-  get detached(): RecipeStore {
-    return new RecipeStore(this.#client, this.#origin, undefined);
-  }
-
-  /** Whether the caller has cancelled or its deadline has passed. */
-  get isAbandoned(): boolean {
-    return this.#signal?.aborted === true;
+  /** A store whose operations are also cancelled by `signal`. */
+  until(signal: AbortSignal): RecipeStore {
+    return new RecipeStore(this.#client, this.#origin, AbortSignal.any([this.#signal, signal]));
   }
 
   /** Waits until `done` is called. Throws if the caller cancels first. */
   async wait(begin: (done: () => void) => void): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const signal = this.#signal;
-    signal?.addEventListener("abort", resolve as () => void, { once: true });
+    signal.addEventListener("abort", resolve as () => void, { once: true });
     begin(resolve);
-    if (signal?.aborted) resolve();
+    if (signal.aborted) resolve();
     await promise;
-    signal?.removeEventListener("abort", resolve as () => void);
-    if (signal?.aborted) throw new RecipeError(Status.cancelled, "context canceled");
+    signal.removeEventListener("abort", resolve as () => void);
+    if (signal.aborted) throw new RecipeError(Status.cancelled, "context canceled");
   }
 
   /** The oldest key below the prefix by create revision; or the newest that is at most `upTo`. */
@@ -78,6 +79,11 @@ export class RecipeStore {
             maxCreateRevision: upTo as Revision,
           }),
     });
+  }
+
+  /** The key that was the oldest below the prefix at a revision that this member has applied. */
+  firstAt(prefix: Uint8Array, revision: Revision): Promise<rpcpb.RangeResponse> {
+    return this.#range({ ...firstBelow(prefix), revision, serializable: true });
   }
 
   get(key: Uint8Array): Promise<rpcpb.RangeResponse> {
@@ -132,7 +138,7 @@ export class RecipeStore {
       failure ??= { code: Status.cancelled, message: "context canceled" };
       wake();
     };
-    this.#signal?.addEventListener("abort", stop, { once: true });
+    this.#signal.addEventListener("abort", stop, { once: true });
     const createRequest = rpcpb.newWatchCreateRequest(request);
     stream.write(rpcpb.encodeWatchRequest(rpcpb.newWatchRequest({ createRequest })));
     try {
@@ -150,7 +156,7 @@ export class RecipeStore {
         });
       }
     } finally {
-      this.#signal?.removeEventListener("abort", stop);
+      this.#signal.removeEventListener("abort", stop);
       stream.cancel();
     }
   }
@@ -175,7 +181,7 @@ export class RecipeStore {
     return new Promise((resolve, reject) => {
       const signal = this.#signal;
       const giveUp = this.#client.unary(path, request, this.#origin, (failure, message) => {
-        signal?.removeEventListener("abort", abort);
+        signal.removeEventListener("abort", abort);
         if (failure === undefined) resolve(message as Uint8Array);
         else reject(passedOn(failure));
       });
@@ -183,8 +189,8 @@ export class RecipeStore {
         giveUp();
         reject(new RecipeError(Status.cancelled, "context canceled"));
       };
-      if (signal?.aborted) abort();
-      else signal?.addEventListener("abort", abort, { once: true });
+      if (signal.aborted) abort();
+      else signal.addEventListener("abort", abort, { once: true });
     });
   }
 }

@@ -5,6 +5,7 @@ import type { ServiceMethod } from "../../proto/index.ts";
 import { Status } from "../../rpc/index.ts";
 import type { HttpResponse } from "../http/index.ts";
 import type { LocalFailure } from "../local/index.ts";
+import { hangUpTexts } from "../refusals.ts";
 import { httpStatusOf } from "./http-status.ts";
 
 const jsonHeaders = { "Content-Type": "application/json" };
@@ -29,6 +30,10 @@ export const tooLong = (bytes: number): LocalFailure => ({
 export const errorBody = ({ code, message }: LocalFailure): object => ({ code, message });
 
 export function refuse(response: HttpResponse, failure: LocalFailure): void {
+  if (hangUpTexts.includes(failure.message)) {
+    response.destroy();
+    return;
+  }
   const body = JSON.stringify(errorBody(failure));
   response.writeHead(httpStatusOf(failure.code), {
     ...jsonHeaders,
@@ -88,6 +93,10 @@ export class StreamAnswer {
     if (failure === undefined) {
       this.#begin(200, grpcHeaders);
       this.#response.end();
+      return;
+    }
+    if (!this.#response.headersSent && hangUpTexts.includes(failure.message)) {
+      this.#response.destroy();
       return;
     }
     this.#begin(httpStatusOf(failure.code), jsonHeaders);

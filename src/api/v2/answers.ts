@@ -3,6 +3,7 @@ import { type V2Error, v2Error, v2Errors } from "../../core/v2store/index.ts";
 import { EtcdError, type EtcdErrorCode } from "../../proto/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { HeaderValues, HttpAnswer } from "../http/index.ts";
+import { hangUpTexts } from "../refusals.ts";
 import { errorJson } from "./json.ts";
 import type { V2Call } from "./types.ts";
 
@@ -38,13 +39,15 @@ export function sendText(
 export const refusalError = (code: EtcdErrorCode): V2Error =>
   v2Error("Internal", new EtcdError(code).message);
 
-const refusals: readonly V2Error[] = [refusalError("Closed"), refusalError("SteppedAside")];
+const closed = refusalError("Closed");
 
 export function sendError(response: HttpAnswer, error: V2Error): void {
-  const isRefusal = refusals.some(
-    ({ code, cause }) => error.code === code && error.cause === cause,
-  );
-  sendJson(response, isRefusal ? 503 : v2Errors[error.code].status, errorJson(error), {
+  if (error.code === "Internal" && hangUpTexts.includes(error.cause)) {
+    response.destroy();
+    return;
+  }
+  const isClosed = error.code === closed.code && error.cause === closed.cause;
+  sendJson(response, isClosed ? 503 : v2Errors[error.code].status, errorJson(error), {
     "X-Etcd-Index": error.index,
   });
 }

@@ -140,6 +140,10 @@ export function hasChanged(ctx: ApiContext, who: AuthInfo | undefined): EtcdErro
 export const tokenOf = ({ metadata }: Call): string | undefined =>
   (metadata.get("token") ?? metadata.get("authorization"))?.replace(/^Bearer /, "");
 
+/** Whether the caller is identified without an entry that this member has yet to apply. */
+export const isKnownHere = ({ member: { authority } }: ApiContext, call: Call): boolean =>
+  !authority.enabled || authority.nameOf(new CallCredentials(call)) !== undefined;
+
 /** Begins to count what a call takes. */
 export const openTab = (ctx: ApiContext, call: Call): Tab => new Tab(clientOf(ctx, call), call);
 

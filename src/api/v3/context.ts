@@ -189,6 +189,8 @@ export function decodeOrFail<Request>(
 interface StreamOptions {
   /** A learner serves this stream too. */
   readonly onLearner?: boolean;
+  /** The stream needs no disk, so it goes on while the member is out. */
+  readonly whileOut?: boolean;
   /** Called after the stream was ended by the member, to release its resources. */
   readonly onLost: () => void;
 }
@@ -219,7 +221,11 @@ export function openStream(
     if (member.leader !== noMember) return;
     cancel = clock.after(3 * member.options.electionMs, () => end("NoLeader"));
   };
-  const offRefusal = member.onRefusalChange(() => member.refusal && end(member.refusal));
+  const offRefusal = member.onRefusalChange(() => {
+    const { refusal } = member;
+    const isSpared = refusal === "SteppedAside" && options.whileOut === true;
+    if (refusal !== undefined && !isSpared) end(refusal);
+  });
   const offLeader = requiresLeader(call) ? member.leadership.onChange(follow) : undefined;
   const release = (): void => {
     offRefusal();

@@ -12,7 +12,7 @@ import type { ApiContext } from "./types.ts";
 import { watchMethods } from "./watch.ts";
 
 export { commonNameOf } from "./access.ts";
-export { deleteRangeMethod } from "./kv.ts";
+export { uncappedDeletes } from "./kv.ts";
 export type { ApiContext } from "./types.ts";
 
 /** All methods by their full name, for the rpc server. */

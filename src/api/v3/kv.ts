@@ -45,6 +45,12 @@ export function kvMethods(ctx: ApiContext): [string, Method][] {
   ];
 }
 
+/** The methods by which Unlock and Resign delete a key, without the user's cap. */
+export const uncappedDeletes = (ctx: ApiContext): [string, Method][] => [
+  ["/etcdserverpb.KV/DeleteRange", deleteRangeMethod(ctx, false)],
+  ["/etcdserverpb.KV/Txn", txnMethod(ctx, false)],
+];
+
 const refusal = (code: string): EtcdError =>
   new EtcdError(code.replace(/^Err/, "") as EtcdErrorCode);
 
@@ -156,7 +162,7 @@ const putMethod = (ctx: ApiContext): Method =>
     ofKey,
   );
 
-export const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
+const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
   unary(
     ctx,
     rpcpb.decodeDeleteRangeRequest,
@@ -185,7 +191,7 @@ export const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
 /** Checking this many keys of a txn takes as long as writing one. */
 const checksOfKey = 4;
 
-const txnMethod = (ctx: ApiContext): Method =>
+const txnMethod = (ctx: ApiContext, isCapped = true): Method =>
   unary(
     ctx,
     rpcpb.decodeTxnRequest,
@@ -197,7 +203,7 @@ const txnMethod = (ctx: ApiContext): Method =>
         else runTxn(ctx, request, reply, sent, call, tab);
       });
     },
-    { ...ofKey, keyOf: firstKeyOf },
+    { ...ofKey, keyOf: firstKeyOf, isCapped },
   );
 
 /** A txn counts for the prefix of its first comparison, or else of its first operation. */

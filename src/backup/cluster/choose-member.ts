@@ -23,6 +23,8 @@ export interface MemberView {
   readonly isLeader: boolean;
   readonly isLearner: boolean;
   readonly isClosed: boolean;
+  /** It may still serve reads from memory, but a snapshot would wait for its disk. */
+  readonly hasSteppedAside: boolean;
   /** Alarms raised for this member. */
   readonly alarms: ReadonlySet<string>;
   /** The database size, which approximates the snapshot's size. */
@@ -96,6 +98,7 @@ export async function chooseMember(choice: Choice): Promise<ChosenMember> {
       const options = { endpoint: view.endpoint, timeoutMs: choice.timeoutMs, signal };
       const { header, handover } = await readLinearizably(choice.client, options);
       const atLeastRevision = Number(header?.revision ?? 0);
+      if (view.hasSteppedAside) logger.warn(onlySick, { endpoint: view.endpoint });
       logger.info("chose the member to take the snapshot from", {
         endpoint: view.endpoint,
         role: view.isLeader ? "leader" : "follower",
@@ -155,6 +158,7 @@ export function rankMembers(
 ): MemberView[] {
   const newest = Math.max(0, ...views.map((view) => view.committed));
   const faults = (view: MemberView): number =>
+    (view.hasSteppedAside ? 16 : 0) +
     (avoid.has(view.endpoint) ? 8 : 0) +
     (newest - view.applied > lagMax ? 4 : 0) +
     (view.alarms.has("NOSPACE") ? 2 : 0) +
@@ -238,6 +242,9 @@ export function viewOf(endpoint: string, status: Status): MemberView {
     isLeader: status.leader === memberId,
     isLearner: status.isLearner,
     isClosed: status.errors.includes(new EtcdError("Closed").message),
+    hasSteppedAside: status.errors.some((text) =>
+      text.startsWith(new EtcdError("SteppedAside").message),
+    ),
     alarms: new Set(alarms),
     dbBytes: Number(status.dbSize),
   };

@@ -342,17 +342,22 @@ function pageEntry(onPage: (page: PageRequest) => void): MethodEntry {
 
 function pageOf(call: ServerCall): PageRequest {
   const { method = "", fields = [] } = call.head.refusal?.page ?? {};
+  let hasBegun = false;
   return {
     method,
     fields,
     body: call,
     begin(status, headers) {
+      hasBegun = true;
       call.httpStatus = status;
       call.headers = [...headers];
       const at = headers.findIndex((text, i) => i % 2 === 0 && text === "connection");
       if (at >= 0 && call.headers.splice(at, 2)[1] === "close") call.goAway();
       call.sendHeaders();
     },
-    abort: () => call.abort(),
+    abort() {
+      if (!hasBegun && !call.ended) call.goAway();
+      call.abort();
+    },
   };
 }

@@ -3,12 +3,17 @@
  * (src/server/DESIGN.md#sick-members).
  */
 import type { Cluster, Member } from "../../core/membership/index.ts";
-import { type Message, MessageType, type RawNode } from "../../core/raft/index.ts";
+import {
+  type Message,
+  MessageType,
+  type ProgressStatus,
+  type RawNode,
+} from "../../core/raft/index.ts";
 import { hexId, type MemberId, noMember } from "../../core/types.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { MemberOptions } from "../options.ts";
 import type { Leadership } from "../raft/leadership.ts";
-import type { AskPeer } from "../transport.ts";
+import type { AskPeer, Transport } from "../transport.ts";
 import { type Answer, encodeReport, type Report, reportOf } from "./reports.ts";
 import { Vitals, type VitalsOptions } from "./vitals.ts";
 
@@ -28,6 +33,12 @@ const leastPeriodMs = 1000;
 const hungPeriods = 2;
 /** A burst of work can delay a healthy member by seconds. One that is out has caught up below one period. */
 const behindPeriods = 5;
+/** A member with a hung disk sends its clients away once it has used this share of its room for applying ahead. */
+const leavingShare = 0.5;
+/** It then serves for so many periods more, so that no call fails which was sent before the GOAWAY arrived. */
+const leavingPeriods = 0.25;
+/** While the disk hangs, an entry or a read that waits so many periods is taken to wait for the disk. */
+const stuckPeriods = 0.5;
 /** Syncs count as slow from here on, and until they take less than half of it. */
 const slowSyncMs = 50;
 /** The others' stalls and syncs must be this many times shorter. Half of that keeps a member sick. */
@@ -48,6 +59,11 @@ interface HealthOptions extends Pick<VitalsOptions, "wal" | "appliedIndex" | "on
   readonly leadership: Leadership;
   readonly options: MemberOptions;
   readonly isPublished: () => boolean;
+  /** The used share of the tightest limit on applying ahead of the disk. At 1, applying stops. */
+  readonly aheadShare: () => number;
+  /** The longest current wait of a client's read for the disk. */
+  readonly readWaitMs: () => number;
+  readonly transport: Pick<Transport, "activeSince">;
   readonly askPeer: AskPeer;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -56,7 +72,11 @@ interface HealthOptions extends Pick<VitalsOptions, "wal" | "appliedIndex" | "on
 export class Health {
   /** Since the start, for the metrics page. */
   readonly counts = { outs: 0, handOvers: 0 };
-  /** Whether the member refuses clients. */
+  /** Whether the member is hung or behind, beside a healthy majority. Its health checks then fail. */
+  isAside = false;
+  /** Whether gRPC clients are told to connect to other members. Implies `isAside`. */
+  isAway = false;
+  /** Whether the member refuses clients. Implies `isAway`. */
   isOut = false;
   /** Called repeatedly while the member has no leader. Its clients may find a member that has one. */
   onLeaderless: (() => void) | undefined;
@@ -68,6 +88,12 @@ export class Health {
   #sickSinceMs = 0;
   /** The highest commit index that a leader has sent. */
   #announced = 0;
+  /** The last index of the last append that arrived. */
+  #appendedTo = 0;
+  /** Whether that append did not continue the one before. The leader then awaits an answer, which needs the disk. */
+  #isProbed = false;
+  /** The `Vitals.runMs` at which `isAway` last changed. */
+  #awayMs = 0;
   /** The other voters' last answers, with the `Clock.nowMs` of their questions. */
   readonly #answers = new Map<MemberId, { readonly answer: Answer; readonly askedMs: number }>();
   readonly #asking = new Set<MemberId>();
@@ -102,10 +128,13 @@ export class Health {
     if (options.stepAside !== true) return {};
     const serves = isPublished() && leadership.leader !== noMember && this.#cause === undefined;
     const { worstStallMs: stallMs, usualSyncMs: syncMs } = this.#vitals;
-    return { health: encodeReport({ serves, stallMs, syncMs }) };
+    const unreached = this.#otherVoters().flatMap(({ id }) =>
+      this.#reaches(id) ? [] : [hexId(id)],
+    );
+    return { health: encodeReport({ serves, stallMs, syncMs, unreached }) };
   }
 
-  /** Calls `f` whenever `isOut` has changed. */
+  /** Calls `f` whenever `isAway` or `isOut` has changed. */
   onChange(f: () => void): Cancel {
     this.#listeners.add(f);
     return () => void this.#listeners.delete(f);
@@ -113,8 +142,11 @@ export class Health {
 
   /** A follower that lags learns the commit index only from appends. Heartbeats name a lower one. */
   received(messages: readonly Message[]): void {
-    for (const { type, commit } of messages) {
-      if (type === MessageType.MsgApp && commit > this.#announced) this.#announced = commit;
+    for (const { type, commit, index, entries } of messages) {
+      if (type !== MessageType.MsgApp) continue;
+      if (commit > this.#announced) this.#announced = commit;
+      this.#isProbed = index !== this.#appendedTo;
+      this.#appendedTo = index + entries.length;
     }
   }
 
@@ -128,7 +160,7 @@ export class Health {
     if (suspected === undefined) {
       this.#answers.clear();
       this.#setCause(undefined);
-      this.#setOut(false);
+      this.#setAside(false);
       return;
     }
     this.#ask(suspected);
@@ -139,7 +171,7 @@ export class Health {
     if (cause !== undefined && this.#deps.node.isLeader) this.#handOver(cause, healthier);
     // Clients that move log in again, and a transfer of the leadership would lose those requests.
     if (this.#isHandingOver && clock.nowMs() - this.#triedMs < this.#periodMs / 2) return;
-    this.#setOut(isProven && cause !== "DiskSlow");
+    this.#setAside(isProven && cause !== "DiskSlow");
   }
 
   /** What this member's own figures suggest. */
@@ -160,12 +192,25 @@ export class Health {
     if (cause === "DiskSlow") {
       return report.syncMs * syncRatio <= bestSyncMs * (this.#cause === undefined ? 1 : 2);
     }
-    return report.stallMs * stallRatio <= Math.max(diskMs, applyMs) * (this.isOut ? 2 : 1);
+    return report.stallMs * stallRatio <= Math.max(diskMs, applyMs) * (this.isAside ? 2 : 1);
   }
 
   #otherVoters(): Member[] {
     const { cluster, node } = this.#deps;
     return cluster.members().filter((m) => !m.isLearner && m.id !== node.id);
+  }
+
+  #reaches(id: MemberId): boolean {
+    return this.#deps.transport.activeSince(id) !== undefined;
+  }
+
+  /** Whether one of the two has reported that it has no connection to the other. */
+  #areApart(a: MemberId, b: MemberId): boolean {
+    const misses = (witness: MemberId, other: MemberId): boolean => {
+      const answer = this.#answers.get(witness)?.answer;
+      return typeof answer === "object" && answer.unreached.includes(hexId(other));
+    };
+    return misses(a, b) || misses(b, a);
   }
 
   #isMajority(others: readonly MemberId[]): boolean {
@@ -198,7 +243,7 @@ export class Health {
         this.#asking.delete(id);
         // An election or one lost answer must not bring clients back to a member that cannot serve.
         const isDoubt = answer === "silent" || (answer !== "unknown" && !answer.serves);
-        if (!isDoubt || !this.isOut) this.#answers.set(id, { answer, askedMs });
+        if (!isDoubt || !this.isAside) this.#answers.set(id, { answer, askedMs });
       });
     }
   }
@@ -213,15 +258,33 @@ export class Health {
     this.#cause = cause;
   }
 
-  #setOut(isOut: boolean): void {
-    const { logger } = this.#deps;
-    if (isOut === this.isOut) return;
-    this.isOut = isOut;
-    if (isOut) {
+  /** A member that is aside serves while it can. Clients that it has sent away stay away until it is no longer aside. */
+  #setAside(isAside: boolean): void {
+    const { logger, aheadShare } = this.#deps;
+    const { runMs } = this.#vitals;
+    const isStuck = isAside && this.#isStuck();
+    const isAway = isAside && (this.isAway || isStuck || aheadShare() >= leavingShare);
+    if (isAway !== this.isAway) this.#awayMs = runMs;
+    const haveClientsLeft = runMs - this.#awayMs >= leavingPeriods * this.#periodMs;
+    const isOut = isAway && (this.isOut || isStuck || haveClientsLeft);
+    this.isAside = isAside;
+    if (isAway === this.isAway && isOut === this.isOut) return;
+    if (!isAway) logger.info("serving clients again");
+    else if (!this.isAway) {
       this.counts.outs++;
       logger.warn("sending clients to the other members", { cause: this.#cause });
-    } else logger.info("serving clients again");
+    }
+    this.isAway = isAway;
+    this.isOut = isOut;
     for (const f of [...this.#listeners]) f();
+  }
+
+  /** Whether a request that came now might wait until the sickness ends. */
+  #isStuck(): boolean {
+    const { node, aheadShare, readWaitMs } = this.#deps;
+    const getsEntries = node.isLeader || (node.leader !== noMember && !this.#isProbed);
+    const waitMs = Math.max(this.#vitals.applyMs, readWaitMs());
+    return !getsEntries || aheadShare() >= 1 || waitMs >= stuckPeriods * this.#periodMs;
   }
 
   #figures(): Readonly<Record<string, number>> {
@@ -233,30 +296,50 @@ export class Health {
     };
   }
 
-  /** The election needs a majority without this member, whose vote would wait for its disk. */
   #handOver(cause: Cause, healthier: readonly MemberId[]): void {
-    const { node, leadership, clock, logger } = this.#deps;
+    const { leadership, clock, logger } = this.#deps;
     if (this.#isHandingOver || clock.nowMs() - this.#triedMs < this.#intervalMs(cause)) return;
     if (cause === "DiskSlow" && clock.nowMs() - this.#handedOverMs < slowHandOverPauseMs) return;
-    // Of a member without reports, the log shows that its disk has synced what this one has not.
-    const isAhead = (id: MemberId, match: number): boolean =>
-      cause === "DiskHung" &&
-      this.#answers.get(id)?.answer === "unknown" &&
-      match > node.stableIndex;
-    const fit = node
-      .status()
-      .progress.filter(({ id, match }) => healthier.includes(id) || isAhead(id, match))
-      .sort((a, b) => b.match - a.match);
-    const [target] = fit;
-    if (target === undefined || !this.#isMajority(fit.map(({ id }) => id))) return;
-    logger.warn("this leader is sick; handing over", { cause, to: hexId(target.id) });
+    const target = this.#successor(this.#electors(cause, healthier));
+    if (target === undefined) return;
+    logger.warn("this leader is sick; handing over", { cause, to: hexId(target) });
     this.#isHandingOver = true;
     this.#triedMs = clock.nowMs();
     this.counts.handOvers++;
-    leadership.move(target.id, (error) => {
+    leadership.move(target, (error) => {
       this.#isHandingOver = false;
       if (error === undefined) this.#handedOverMs = clock.nowMs();
     });
+  }
+
+  /** The voters that could elect a leader now, the one with the longest log first. */
+  #electors(cause: Cause, healthier: readonly MemberId[]): MemberId[] {
+    const { node } = this.#deps;
+    // Of a member without a report, the log shows that its disk has synced what this one has not.
+    const isAhead = ({ id, match, recentActive }: ProgressStatus): boolean => {
+      const answer = this.#answers.get(id)?.answer;
+      const lacksReport = answer === "unknown" || answer === "silent";
+      const isAlive = recentActive && this.#reaches(id);
+      return cause === "DiskHung" && lacksReport && isAlive && match > node.stableIndex;
+    };
+    return node
+      .status()
+      .progress.filter((progress) => healthier.includes(progress.id) || isAhead(progress))
+      .sort((a, b) => b.match - a.match)
+      .map(({ id }) => id);
+  }
+
+  /** The election needs a majority without this member, whose vote would wait for its disk. */
+  #successor(electors: readonly MemberId[]): MemberId | undefined {
+    const electable = electors.filter((candidate) =>
+      this.#isMajority(electors.filter((id) => !this.#areApart(candidate, id))),
+    );
+    const followers = this.#otherVoters().filter(({ id }) => this.#reaches(id));
+    const reachingAll = electable.find((candidate) =>
+      followers.every(({ id }) => !this.#areApart(candidate, id)),
+    );
+    // A leader that cannot apply expires no lease, which is worse than one follower without a leader.
+    return reachingAll ?? (this.isOut ? electable[0] : undefined);
   }
 
   #noticeLeaderless(): void {

@@ -4,7 +4,7 @@
  */
 import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../../core/mvcc/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import { EtcdError } from "../../proto/index.ts";
+import { EtcdError, type EtcdErrorCode } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import { etcdError } from "../apply/core-errors.ts";
 import { RowHold } from "../apply/row-hold.ts";
@@ -27,11 +27,30 @@ interface ReadTurnsOptions {
   readonly turns: TurnShare;
 }
 
+/** A read that waits for values from the disk. */
+interface ValueFetch {
+  readonly begunMs: number;
+  readonly refuse: () => void;
+}
+
 export class ReadTurns {
   readonly #deps: ReadTurnsOptions;
+  /** Oldest first. A read has at most one, and goes on only if it is still here when its values arrive. */
+  readonly #fetches = new Set<ValueFetch>();
 
   constructor(options: ReadTurnsOptions) {
     this.#deps = options;
+  }
+
+  get diskWaitMs(): number {
+    const [oldest] = this.#fetches;
+    return oldest === undefined ? 0 : this.#deps.clock.nowMs() - oldest.begunMs;
+  }
+
+  refuseFetching(): void {
+    const fetches = [...this.#fetches];
+    this.#fetches.clear();
+    for (const { refuse } of fetches) refuse();
   }
 
   /** Calls `begin` when the read may start, and again after each fetch of missing values. */
@@ -51,7 +70,7 @@ export class ReadTurns {
       }
       reply(error, result);
     };
-    const reading = new Reading(this.#deps, begin, measured, caller);
+    const reading = new Reading(this.#deps, this.#fetches, begin, measured, caller);
     if (serializable) reading.start();
     else rounds.wait((error) => (error === undefined ? reading.start() : measured(error)), caller);
   }
@@ -60,6 +79,8 @@ export class ReadTurns {
 /** A read in progress. */
 class Reading<T extends OpResult> {
   readonly #state: StateMachine;
+  readonly #clock: Clock;
+  readonly #fetches: Set<ValueFetch>;
   readonly #turns: TurnShare;
   readonly #tab: Tab | undefined;
   readonly #measures: Measures;
@@ -70,11 +91,14 @@ class Reading<T extends OpResult> {
 
   constructor(
     deps: ReadTurnsOptions,
+    fetches: Set<ValueFetch>,
     begin: () => Attempt<T>,
     reply: Reply<T>,
     caller: Caller | undefined,
   ) {
     this.#state = deps.state;
+    this.#clock = deps.clock;
+    this.#fetches = fetches;
     this.#turns = deps.turns;
     this.#tab = tabOf(caller);
     this.#measures = deps.measures;
@@ -134,10 +158,15 @@ class Reading<T extends OpResult> {
 
   #fetch({ rows }: Missing, then: () => void, turns?: InTurns<T | MvccError>): void {
     this.#rows.take(this.#state.backend);
-    this.#state.fetch(rows).then(then, () => this.#fail("Stopped", turns));
+    const fetch = { begunMs: this.#clock.nowMs(), refuse: () => this.#fail("SteppedAside", turns) };
+    this.#fetches.add(fetch);
+    this.#state.fetch(rows).then(
+      () => this.#fetches.delete(fetch) && then(),
+      () => this.#fetches.delete(fetch) && this.#fail("Stopped", turns),
+    );
   }
 
-  #fail(code: "Canceled" | "Closed" | "Stopped", turns?: InTurns<T | MvccError>): void {
+  #fail(code: EtcdErrorCode, turns?: InTurns<T | MvccError>): void {
     // Ending the generator releases its pin, so that compaction can continue.
     turns?.return(undefined as never);
     this.#rows.release();

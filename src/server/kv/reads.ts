@@ -89,6 +89,16 @@ export class Reads {
     this.#hashRuns = new HashRuns(options);
   }
 
+  /** The longest current wait of a range or a read-only txn for values from the disk. */
+  get diskWaitMs(): number {
+    return this.#turns.diskWaitMs;
+  }
+
+  /** Fails the reads that wait for the disk. Clients repeat a range at another member. */
+  steppedAside(): void {
+    this.#turns.refuseFetching();
+  }
+
   /** Call this periodically. It frees what reads hold for callers that have left. */
   sweep(): void {
     this.#deps.rounds.dropAbandoned();

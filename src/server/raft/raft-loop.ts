@@ -25,6 +25,8 @@ import type { ReadIndexRounds } from "./read-index.ts";
 export interface OutrunLimits {
   /** Entries are applied ahead of their sync while at most this much of the log waits for the disk. */
   readonly aheadBytes: number;
+  /** A leader sends a follower this many appends before it needs an answer. */
+  readonly aheadMessages: number;
   /** A follower ignores appends while it cannot apply, and has this much of the log in memory. */
   readonly logBytes: number;
 }
@@ -121,6 +123,18 @@ export class RaftLoop {
 
   get leader(): MemberId {
     return this.#leader;
+  }
+
+  /** The used share of the log's tightest limit on applying ahead. Each entry counts as an append of its own. */
+  get aheadShare(): number {
+    const { outrun, wal } = this.#deps;
+    if (outrun === undefined) return 1;
+    const unsynced = this.#node.commitIndex - this.#node.stableIndex;
+    return Math.max(
+      wal.pendingBytes / outrun.aheadBytes,
+      unsynced / outrun.aheadMessages,
+      this.#saving.length / savingLimit,
+    );
   }
 
   /** Starts ticking, and begins to apply the log's committed entries before it returns. */

@@ -24,6 +24,7 @@ export function outrunLimits(options: MemberOptions): OutrunLimits | undefined {
   if (stepAside !== true) return undefined;
   return {
     aheadBytes: Math.min(aheadBytesMax, (diskBudget?.segmentBytes ?? Infinity) / 4),
+    aheadMessages,
     logBytes: 3 * Math.max(raftLogBytes, leastInflightBytes),
   };
 }

@@ -288,6 +288,11 @@ export class Backend {
     return this.#asleep !== undefined || this.#writes.backpressure;
   }
 
+  /** The used share of the room for unwritten rows. Above 1, `backpressure` is on. */
+  get dirtyShare(): number {
+    return this.#writes.dirtyShare;
+  }
+
   /** Resolves once `backpressure` is off. */
   relieved(): Promise<void> {
     return this.#asleep ?? this.#writes.relieved();

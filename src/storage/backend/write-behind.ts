@@ -108,6 +108,10 @@ export class WriteBehind {
     this.#schedule(this.#waiters.length > 0 || this.dirtyBytes >= promptBytes);
   }
 
+  get dirtyShare(): number {
+    return this.dirtyBytes / this.#dirtyBytesMax;
+  }
+
   get backpressure(): boolean {
     return this.dirtyBytes > this.#dirtyBytesMax;
   }

@@ -211,7 +211,7 @@ export class Model {
     const mod = this.revision + 1;
     this.#set(key, {
       key,
-      value: toLatin1(r.value),
+      value: r.ignoreValue ? (prev?.value ?? "") : toLatin1(r.value),
       create: prev?.create ?? mod,
       mod,
       version: (prev?.version ?? 0) + 1,
@@ -232,11 +232,12 @@ export class Model {
     return { kind: "deleteRange", revision: this.#after, deleted, prevs: r.prevKv ? prevs : [] };
   }
 
-  /** Supports only equality of value or mod revision. The workload uses no other compares. */
+  /** Supports only equality of value, create or mod revision. The workload uses no other compares. */
   #txn(r: rpcpb.TxnRequest): Expected {
     const succeeded = r.compare.every((c) => {
       const state = this.#now(toLatin1(c.key));
       if (c.value !== undefined) return state !== undefined && state.value === toLatin1(c.value);
+      if (c.target === rpcpb.CompareTarget.CREATE) return (state?.create ?? 0) === c.createRevision;
       return (state?.mod ?? 0) === (c.modRevision ?? 0);
     });
     const ops = succeeded ? r.success : r.failure;
@@ -250,8 +251,10 @@ export class Model {
       if (op.requestPut !== undefined) return this.#put(op.requestPut);
       if (op.requestDeleteRange !== undefined) return this.#delete(op.requestDeleteRange);
       if (op.requestRange === undefined) throw new Error("an operation the model does not know");
-      const { key, rangeEnd } = op.requestRange;
-      return { kind: "range", kvs: this.#inRange(key, rangeEnd) };
+      const { key, rangeEnd, sortTarget, limit } = op.requestRange;
+      const kvs = this.#inRange(key, rangeEnd);
+      if (sortTarget === rpcpb.SortTarget.CREATE) kvs.sort((a, b) => a.create - b.create);
+      return { kind: "range", kvs: limit > 0 ? kvs.slice(0, limit) : kvs };
     });
     return { kind: "txn", revision: this.#after, succeeded, responses };
   }

@@ -31,7 +31,7 @@ const lease = 0x51c4_51c4_51c4n as LeaseId;
 
 /**
  * Hangs one voter's disk. It must step aside, the others' clients must go on, and a lease that is granted
- * afterwards must expire. After the thaw it must return. `renew` begins a new deadline.
+ * afterwards must expire. It must keep up or be out, and return after the thaw. `renew` begins a new deadline.
  */
 export async function hangForGood(w: World2, wait: Wait, renew: () => void): Promise<void> {
   const { world, witness } = w;
@@ -52,14 +52,17 @@ export async function hangForGood(w: World2, wait: Wait, renew: () => void): Pro
   renew();
   w.happened(`${sick.isLeader ? "leader" : "follower"} hangs for good`);
   victim.disk.hang();
-  await wait("step aside of a hung member", () => sick.health.isOut && !sick.isLeader);
+  await wait("step aside of a hung member", () => sick.health.isAside && !sick.isLeader);
   const { writes, reads } = witness;
   const goesOn = (): boolean => witness.writes > writes + 5 && witness.reads > reads + 5;
   await wait("progress beside a hung member", goesOn);
   await awaitExpiry(other, wait);
+  const { revision } = other.kv;
+  const servesOrIsOut = (): boolean => sick.kv.revision >= revision || sick.health.isOut;
+  await wait("service or refusal by a hung member", servesOrIsOut);
   victim.disk.thaw();
   renew();
-  await wait("return of a thawed member", () => !sick.health.isOut);
+  await wait("return of a thawed member", () => !sick.health.isAside);
 }
 
 async function awaitExpiry(member: Member, wait: Wait): Promise<void> {
