@@ -5,7 +5,7 @@
 import { EtcdError } from "../proto/index.ts";
 import type { Method, StreamCall } from "../rpc/index.ts";
 import { isKnownHere } from "./v3/access.ts";
-import { fail } from "./v3/context.ts";
+import { refuse } from "./v3/context.ts";
 import type { ApiContext } from "./v3/index.ts";
 
 export const refusalTexts: readonly string[] = [
@@ -39,15 +39,13 @@ export function withRefusals(
       ? {
           kind: "unary",
           handle: (request, call) =>
-            member.refusal
-              ? fail(call, new EtcdError(member.refusal))
-              : method.handle(request, call),
+            member.refusal ? refuse(ctx, call, member.refusal) : method.handle(request, call),
         }
       : {
           ...method,
           open: (call) =>
             member.refusal && !isSpared(call)
-              ? fail(call, new EtcdError(member.refusal))
+              ? refuse(ctx, call, member.refusal)
               : method.open(call),
         };
   return new Map([...methods].map(([path, m]) => [path, refused.test(path) ? guarded(m) : m]));
