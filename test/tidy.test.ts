@@ -217,34 +217,52 @@ test("folders import only the folders below them", () => {
   );
 });
 
-/** The layers of src/backup, from the lowest. A part imports only from earlier rows. Other files there are the lowest. */
-const backupLayers = [
-  ["catalog"],
-  ["archive"],
-  ["look-up", "retention", "cluster", "flags"],
-  ["restore"],
-  ["verify"],
-  ["save", "archiver", "standby", "handover", "reading", "lineage"],
-  ["run.ts"],
-  ["main.ts", "index.ts"],
-];
+/** The layers of a folder, from the lowest. A part imports only from earlier rows. Other parts are the lowest. */
+const layersByFolder = {
+  backup: [
+    ["catalog"],
+    ["archive"],
+    ["look-up", "retention", "cluster", "flags"],
+    ["restore"],
+    ["verify"],
+    ["save", "archiver", "standby", "handover", "reading", "lineage"],
+    ["run.ts"],
+    ["main.ts", "index.ts"],
+  ],
+  server: [
+    ["config", "auth"],
+    ["options.ts", "apply"],
+    ["raft", "space", "leases"],
+    ["clients", "archive", "health"],
+    ["kv", "snapshots"],
+    ["cluster", "quotas", "v2", "replay"],
+    ["boot"],
+    ["convert", "parts.ts"],
+    ["wiring.ts"],
+    ["member.ts"],
+    ["offline", "peer-routes.ts"],
+    ["index.ts"],
+  ],
+};
 
-test("the parts of backup import only the layers below them", () => {
-  const partOf = (file: string): string => file.split("/")[2] ?? "";
-  const layerOf = (file: string): number =>
-    backupLayers.findIndex((layer) => layer.includes(partOf(file)));
-  const isUpward = (file: string, target: string): boolean =>
-    layerOf(target) >= Math.max(0, layerOf(file)) && partOf(target) !== partOf(file);
-  none(
-    sources
-      .filter(({ file }) => folderOf(file) === "backup")
-      .flatMap(({ file, imports }) =>
-        imports
-          .filter(({ target }) => target.startsWith("src/backup/") && isUpward(file, target))
-          .map(({ target }) => `${file}: may not import ${target}`),
-      ),
-  );
-});
+for (const [folder, layers] of Object.entries(layersByFolder)) {
+  test(`the parts of ${folder} import only the layers below them`, () => {
+    const partOf = (file: string): string => file.split("/")[2] ?? "";
+    const layerOf = (file: string): number =>
+      layers.findIndex((layer) => layer.includes(partOf(file)));
+    const isUpward = (file: string, target: string): boolean =>
+      layerOf(target) >= Math.max(0, layerOf(file)) && partOf(target) !== partOf(file);
+    none(
+      sources
+        .filter(({ file }) => folderOf(file) === folder)
+        .flatMap(({ file, imports }) =>
+          imports
+            .filter(({ target }) => target.startsWith(`src/${folder}/`) && isUpward(file, target))
+            .map(({ target }) => `${file}: may not import ${target}`),
+        ),
+    );
+  });
+}
 
 test("folders are entered only through their index.ts", () => {
   const mayEnter = ({ file, target }: { file: string; target: string }) =>

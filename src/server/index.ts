@@ -20,9 +20,9 @@ export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
 export { type Client, Tab } from "./clients/client.ts";
-export { memberRoutes, versionJson } from "./cluster/peer-routes.ts";
 export { checkConversion } from "./convert/check.ts";
 export { convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
+export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { sickCauses } from "./health/health.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
@@ -43,6 +43,7 @@ export {
   requestTimeoutMs,
 } from "./options.ts";
 export { memberDir, snapDirOf, walDirOf } from "./paths.ts";
+export { memberRoutes, versionJson } from "./peer-routes.ts";
 export { meteredTenantsMax } from "./quotas/quotas.ts";
 export type { RefusalCause, Refusals } from "./refusals.ts";
 export { Replay } from "./replay/replay.ts";
@@ -54,6 +55,5 @@ export {
   type ReplayUntil,
 } from "./replay/types.ts";
 export type { Reply } from "./requests.ts";
-export { readDiskBudget } from "./snapshots/disk-budget.ts";
 export type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

@@ -15,8 +15,8 @@ import type {
 import type { BackendOptions } from "../storage/backend/index.ts";
 import type { Tokens } from "./auth/index.ts";
 import type { ServerConfig } from "./config/index.ts";
+import type { DiskBudget } from "./disk-budget.ts";
 import type { Measures } from "./measures.ts";
-import type { DiskBudget } from "./snapshots/disk-budget.ts";
 import type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 
 type RequiredOption =

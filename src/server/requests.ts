@@ -15,7 +15,7 @@ import {
   Writer,
 } from "../proto/index.ts";
 import type { Caller } from "./caller.ts";
-import { asV3Request, decodeV2Entry } from "./kv/v2-entries.ts";
+import { asV3Request, decodeV2Entry } from "./v2-entries.ts";
 
 /** Receives the error or the result of a request. */
 export type Reply<T> = (error: EtcdError | undefined, value?: T) => void;

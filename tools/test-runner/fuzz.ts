@@ -3,8 +3,8 @@
 import { randomInt } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";
 import { watchLeftovers } from "./leftovers.ts";
-import { runProcess } from "./test-process.ts";
 import { Tally } from "./tally.ts";
+import { runProcess } from "./test-process.ts";
 
 const files = globSync("test/**/*.test.ts", { exclude: ["**/node_modules"] }).filter((file) =>
   /FUZZ_SEED|rigs\/fast-check/.test(readFileSync(file, "utf8")),

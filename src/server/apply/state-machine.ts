@@ -34,14 +34,14 @@ import {
   type Tokens,
 } from "../auth/index.ts";
 import { Measures } from "../measures.ts";
-import { OverQuota } from "../quotas/over-quota.ts";
-import { loadRules, rowAfter, rowAfterWrite } from "../quotas/stored.ts";
 import { Alarms } from "./alarms.ts";
 import { changesData } from "./closed.ts";
 import { etcdError } from "./core-errors.ts";
 import { nextHandover } from "./handover.ts";
 import { historyOf } from "./history.ts";
+import { OverQuota } from "./over-quota.ts";
 import { refusedByAlarm } from "./quota.ts";
+import { loadRules, rowAfter, rowAfterWrite } from "./stored-quotas.ts";
 
 /** The result of an applied request. The caller knows which kind to expect. */
 export type Applied =

@@ -10,8 +10,8 @@ import {
   Reader,
   rpcpb,
 } from "../../proto/index.ts";
-import { decodeV2Entry } from "../kv/v2-entries.ts";
 import { decodeLogged } from "../requests.ts";
+import { decodeV2Entry } from "../v2-entries.ts";
 
 /** In InternalRaftRequest, requests about users, members and handovers have this field number or a higher one. */
 const firstSpecialField = 1000;

@@ -21,13 +21,13 @@ import { heldHistories, pastWithHolds, storeHolds } from "../archive/holds.ts";
 import { BootError } from "../errors.ts";
 import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
+import { isLarge } from "../snapshots/index-checkpoints.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
+import { type LoadedIndex, loadIndex } from "../snapshots/load-index.ts";
 import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
 import { recordFirstState } from "./first-state.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
-import { isLarge } from "./index-checkpoints.ts";
-import { type LoadedIndex, loadIndex } from "./load-index.ts";
 import { admitRestored, refuseOldLog, whereTheLogIs } from "./restored.ts";
 
 export interface Booted {

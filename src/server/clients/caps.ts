@@ -10,7 +10,6 @@ import { EtcdError, ProtoError, rpcpb, usagepb } from "../../proto/index.ts";
 import { RowHold } from "../apply/row-hold.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
-import type { Proposals } from "../kv/proposals.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 import { Limiter } from "./limiter.ts";
@@ -20,7 +19,15 @@ const userBytesMax = 256;
 
 interface CapsOptions {
   readonly state: StateMachine;
-  readonly proposals: Proposals;
+  readonly proposals: {
+    txn(
+      txn: rpcpb.TxnRequest,
+      encoded: Uint8Array,
+      reply: Reply<TxnResult>,
+      who?: AuthInfo,
+      caller?: Caller,
+    ): void;
+  };
   readonly rounds: ReadIndexRounds;
   readonly clock: Clock;
   readonly logger: Logger;

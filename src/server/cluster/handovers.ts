@@ -4,11 +4,11 @@ import { EtcdError, quoinpb, rpcpb } from "../../proto/index.ts";
 import { nextHandover } from "../apply/handover.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
+import { membersWithout } from "../capabilities.ts";
 import type { Proposals } from "../kv/proposals.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
-import { membersWithout } from "./capabilities.ts";
 
 /** What a member that applies handovers adds to /version on its peer port. */
 export const handoverCapability = { handover: "1" } as const;

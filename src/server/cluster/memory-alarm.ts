@@ -7,9 +7,9 @@ import { hexId, type MemberId } from "../../core/types.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type EtcdError, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
+import { capabilitiesOf } from "../capabilities.ts";
 import type { SpaceAccount } from "../space/account.ts";
 import type { AskPeer } from "../transport.ts";
-import { capabilitiesOf } from "./capabilities.ts";
 
 type MemoryLevel = "ok" | "near" | "full";
 

@@ -13,9 +13,9 @@ import {
 import { Wal, type WalSnapshot } from "../../storage/wal/index.ts";
 import { firstStateOfWholeLog } from "../boot/first-state.ts";
 import { walOptions } from "../boot/form-cluster.ts";
-import { writesV2Data } from "../kv/v2-entries.ts";
 import type { MemberPorts } from "../options.ts";
 import { memberRowsOf } from "../snapshots/older-etcd.ts";
+import { writesV2Data } from "../v2-entries.ts";
 import type { EtcdFolder } from "./etcd-folder.ts";
 import { noticesOf } from "./notices.ts";
 import type { Places } from "./switch.ts";

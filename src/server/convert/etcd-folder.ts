@@ -23,9 +23,9 @@ import {
 } from "../../storage/wal/index.ts";
 import { firstTerm } from "../boot/restored.ts";
 import { BootError } from "../errors.ts";
-import { decodeV2Entry, writesV2Data } from "../kv/v2-entries.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
 import { decodeLogged } from "../requests.ts";
+import { decodeV2Entry, writesV2Data } from "../v2-entries.ts";
 import { membersOfLog } from "./members.ts";
 import { replayV2, someV2Data } from "./v2-replay.ts";
 import type { V2Tree } from "./v2-tree.ts";

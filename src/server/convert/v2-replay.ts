@@ -19,8 +19,8 @@ import {
 import { asBuffer, toLatin1 } from "../../lib/bytes.ts";
 import { applyToMembers } from "../boot/data-dir.ts";
 import { BootError } from "../errors.ts";
-import { decodeV2Entry, type V2Entry } from "../kv/v2-entries.ts";
 import { decodeLogged } from "../requests.ts";
+import { decodeV2Entry, type V2Entry } from "../v2-entries.ts";
 import { V2Tree } from "./v2-tree.ts";
 
 interface Store {

@@ -1,6 +1,6 @@
 /** What members tell each other about their health, in /version on the peer port. */
 import type { Member } from "../../core/membership/index.ts";
-import { capabilitiesOf } from "../cluster/capabilities.ts";
+import { capabilitiesOf } from "../capabilities.ts";
 import type { AskPeer } from "../transport.ts";
 
 export interface Report {

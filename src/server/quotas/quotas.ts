@@ -7,13 +7,13 @@ import { quotaPrefixProblem } from "../../lib/quota-prefix.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, type quoinpb, type quotapb, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
+import { hasLimit, wireRuleOf } from "../apply/stored-quotas.ts";
 import type { Caller } from "../caller.ts";
-import { membersWithout } from "../cluster/capabilities.ts";
+import { membersWithout } from "../capabilities.ts";
 import type { Proposals } from "../kv/proposals.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 import type { AskPeer } from "../transport.ts";
-import { hasLimit, wireRuleOf } from "./stored.ts";
 
 /** What a member that applies quotas adds to /version on its peer port. */
 export const quotaCapability = { quotas: "1" } as const;

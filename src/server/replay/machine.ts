@@ -13,12 +13,12 @@ import { historyOf } from "../apply/history.ts";
 import { StateMachine } from "../apply/state-machine.ts";
 import { Upkeep } from "../apply/upkeep.ts";
 import { noTokens } from "../auth/index.ts";
-import { IndexCheckpoints } from "../boot/index-checkpoints.ts";
-import { type LoadedIndex, loadIndex } from "../boot/load-index.ts";
 import { HashRuns } from "../kv/hash-runs.ts";
 import type { HashKvResult } from "../kv/reads.ts";
 import { Measures } from "../measures.ts";
 import { PendingRequests } from "../requests.ts";
+import { IndexCheckpoints } from "../snapshots/index-checkpoints.ts";
+import { type LoadedIndex, loadIndex } from "../snapshots/load-index.ts";
 import { engineDirOf } from "./folder.ts";
 import type { ReplayOptions, RequestObserver } from "./types.ts";
 

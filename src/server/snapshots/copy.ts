@@ -9,9 +9,9 @@ import { type EngineCopy, type File, StreamReader } from "../../ports/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
 import { indexPathOf } from "../../storage/snapshot/index.ts";
 import { historyOf } from "../apply/history.ts";
-import { indexOf } from "../boot/load-index.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { nextTurnOf, openBackend, type Received } from "./install.ts";
+import { indexOf } from "./load-index.ts";
 
 /** A change of the tables' format, or of rows that an older member would misread, needs another value. */
 export const copyCapability = { copies: "1" } as const;

@@ -6,11 +6,11 @@ import type { EngineCopy, File } from "../../ports/index.ts";
 import type { BackendView } from "../../storage/backend/index.ts";
 import { exportSnapshot } from "../../storage/snapshot/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
-import { isLarge } from "../boot/index-checkpoints.ts";
-import { capabilitiesOf } from "../cluster/capabilities.ts";
+import { capabilitiesOf } from "../capabilities.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import type { AskPeer, OutgoingSnapshot } from "../transport.ts";
 import { copyCapability, openCheckpoint, usefulCopyOf, withCheckpoint } from "./copy.ts";
+import { isLarge } from "./index-checkpoints.ts";
 import type { KeptLog } from "./kept-log.ts";
 import { v2StoreOf } from "./older-etcd.ts";
 

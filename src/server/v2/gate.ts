@@ -12,7 +12,7 @@ import {
   v2Error,
 } from "../../core/v2store/index.ts";
 import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
-import { capabilitiesOf } from "../cluster/capabilities.ts";
+import { capabilitiesOf } from "../capabilities.ts";
 import { requestTimeoutMs } from "../options.ts";
 import type { V2Host } from "./host.ts";
 

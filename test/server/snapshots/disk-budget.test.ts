@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createDisk } from "../../../src/io/index.ts";
-import { diskBudgetOf, readDiskBudget } from "../../../src/server/snapshots/disk-budget.ts";
+import { diskBudgetOf, readDiskBudget } from "../../../src/server/disk-budget.ts";
 
 test("diskBudgetOf() sets no budget for a large disk or one without a size", () => {
   assert.equal(diskBudgetOf(8 * 2 ** 30), undefined);

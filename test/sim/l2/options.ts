@@ -2,8 +2,8 @@
 import { memberOptions } from "../../../src/assembly/member-options.ts";
 import { parseInitialCluster } from "../../../src/core/membership/index.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
+import { diskBudgetOf } from "../../../src/server/disk-budget.ts";
 import type { MemberOptions } from "../../../src/server/index.ts";
-import { diskBudgetOf } from "../../../src/server/snapshots/disk-budget.ts";
 import type { MemberSwarm } from "./swarm.ts";
 import { urlOf } from "./transport.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CompareTarget, type KvStore, type TxnRequest } from "../../../../src/core/mvcc/index.ts";
 import { quotapb } from "../../../../src/proto/index.ts";
-import { loadRules, rowAfter, rowAfterWrite } from "../../../../src/server/quotas/stored.ts";
+import { loadRules, rowAfter, rowAfterWrite } from "../../../../src/server/apply/stored-quotas.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { bytes, compactAll, compare, del, newFixture, op, put, restored, txn } from "../fixture.ts";
 import {

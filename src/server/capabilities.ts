@@ -1,8 +1,8 @@
 /** Asks another member what it can do. Quoin adds that to /version on its peer port. */
-import type { Cluster, Member } from "../../core/membership/index.ts";
-import { hexId, type MemberId } from "../../core/types.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
-import type { AskPeer } from "../transport.ts";
+import type { Cluster, Member } from "../core/membership/index.ts";
+import { hexId, type MemberId } from "../core/types.ts";
+import { toLatin1 } from "../lib/bytes.ts";
+import type { AskPeer } from "./transport.ts";
 
 /** Undefined if none of the member's URLs answers. Never rejects. */
 export async function capabilitiesOf(

@@ -2,20 +2,20 @@
  * Handles the requests on the peer port other than Raft's. Source: etcd api/etcdhttp/peer.go,
  * lease/leasehttp/http.go.
  */
-import type { TimeToLive } from "../../core/lease/index.ts";
-import { membersJson, serverVersion } from "../../core/membership/index.ts";
-import type { MemberId } from "../../core/types.ts";
-import { quoinVersion } from "../../lib/version.ts";
-import { EtcdError, leasepb, ProtoError, rpcpb } from "../../proto/index.ts";
-import type { ClientCredentials } from "../auth/index.ts";
-import type { Caller } from "../caller.ts";
-import { renewBatch } from "../leases/lease-forwarding.ts";
-import type { Member } from "../member.ts";
-import { quotaCapability } from "../quotas/quotas.ts";
-import type { Reply } from "../requests.ts";
-import { copyCapability } from "../snapshots/copy.ts";
-import { decodeForwarded, v2Capability } from "../v2/index.ts";
-import { handoverCapability } from "./handovers.ts";
+import type { TimeToLive } from "../core/lease/index.ts";
+import { membersJson, serverVersion } from "../core/membership/index.ts";
+import type { MemberId } from "../core/types.ts";
+import { quoinVersion } from "../lib/version.ts";
+import { EtcdError, leasepb, ProtoError, rpcpb } from "../proto/index.ts";
+import type { ClientCredentials } from "./auth/index.ts";
+import type { Caller } from "./caller.ts";
+import { handoverCapability } from "./cluster/handovers.ts";
+import { renewBatch } from "./leases/lease-forwarding.ts";
+import type { Member } from "./member.ts";
+import { quotaCapability } from "./quotas/quotas.ts";
+import type { Reply } from "./requests.ts";
+import { copyCapability } from "./snapshots/copy.ts";
+import { decodeForwarded, v2Capability } from "./v2/index.ts";
 
 interface Answer {
   readonly status: number;

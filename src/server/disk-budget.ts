@@ -3,7 +3,7 @@
  * (src/server/DESIGN.md#small-disks).
  */
 import { dirname } from "node:path";
-import type { Disk } from "../../ports/index.ts";
+import type { Disk } from "../ports/index.ts";
 
 /** All in bytes. */
 export interface DiskBudget {

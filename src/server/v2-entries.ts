@@ -2,11 +2,11 @@
  * Reads the v2 requests that etcd 3.5 logs without an InternalRaftRequest around them, even if its
  * v2 API is off. Source: etcd 3.5 server/etcdserver/apply_v2.go, etcdserver.proto Request.
  */
-import { decodeMember } from "../../core/membership/index.ts";
-import { memberId } from "../../core/types.ts";
-import { assert } from "../../lib/assert.ts";
-import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
-import { Reader, rpcpb } from "../../proto/index.ts";
+import { decodeMember } from "../core/membership/index.ts";
+import { memberId } from "../core/types.ts";
+import { assert } from "../lib/assert.ts";
+import { emptyBytes, toLatin1 } from "../lib/bytes.ts";
+import { Reader, rpcpb } from "../proto/index.ts";
 
 export interface V2Entry {
   method: string;
