@@ -19,3 +19,9 @@ for (const load of loads) {
     assert.ok(longestMs < 2 * syncMs + 4 * linkMs + 100, `one write took ${longestMs} ms`);
   });
 }
+
+test("txns whose costly branch never runs are not held back for long", async () => {
+  const writers = [{ slot: 1, perSecond: 60, bytes: 10, looksCostly: true }];
+  const { longestMs } = await runLoad({ voters: 1, syncMs: 50, writers });
+  assert.ok(longestMs < 500, `one write took ${longestMs} ms`);
+});

@@ -359,3 +359,29 @@ test("a disk that hangs for a moment opens the log to a noisy client for only fo
   await story.measure(3000, 4 * 400 + 50);
   assert.ok(quiet.done > 50 && quiet.longestMs < 40, `${quiet.done}, ${quiet.longestMs} ms`);
 });
+
+test("a hang of a second does not let in so many long entries that a quiet client times out", async () => {
+  using story = await ShareStory.of(1);
+  const noisy = story.connect(1, "noisy");
+  const learning = story.load(1, [noisy], put(500_000), 1);
+  await story.within(30_000, () => learning.done >= 20);
+  story.load(1, [noisy], put(500_000), 31);
+  const quiet = story.load(1, [story.connect(1, "quiet")], put(30), 1, 20);
+  const { faults } = story.host(1).disk;
+  faults.slowUs = 1_000_000;
+  await story.pass(1000);
+  faults.slowUs = 0;
+  await story.pass(25_000);
+  assert.deepEqual(quiet.errors, []);
+});
+
+test("a flood of small writes shares one slow sync, and gets no other connection refused", async () => {
+  using story = await ShareStory.of(1, { keysOfTurn: 1000, walSegmentBytes: 64 << 20 });
+  story.host(1).disk.faults.slowUs = 300_000;
+  const flood = story.load(1, [story.connect(1, "")], put(5), 9000, 1e6);
+  const member = story.member(1);
+  await story.within(700, () => member.commitIndex - member.appliedIndex > 5000);
+  const quiet = story.load(1, [story.connect(1, "")], put(5), 1, 1e6);
+  await story.pass(1000);
+  assert.deepEqual([flood.done, quiet.done], [9000, 1]);
+});

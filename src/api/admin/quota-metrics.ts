@@ -38,7 +38,7 @@ export function addQuotaMetrics(registry: Registry, member: () => Member | undef
     registry,
     "counter",
     "quoin_prefix_quota_shed_total",
-    "Writes that this member has refused because their tenant's old revisions fill the store.",
+    "Writes that this member has refused because their tenant has used its part of a nearly full store.",
     () => [[{}, member()?.historyBrake.shed ?? 0]],
   );
 }

@@ -7,13 +7,13 @@ import type { ClientWrite, Pending } from "../requests.ts";
 import type { Tab } from "./client.ts";
 import { type FairJob, FairQueue, usualRunMs } from "./fair-queue.ts";
 import { LogWindow } from "./window.ts";
-import { overheadBytes, workMs } from "./work.ts";
+import { workMs } from "./work.ts";
 
 /** It drains four times as fast as the applier works, so a slow log can keep the applier 80 % busy. */
 const workWindow = { size: 4, drainMs: 1 };
 /** It drains more slowly than a usual disk writes. Otherwise it would hold nothing back. */
 const byteWindow = { size: 4 << 20, drainMs: 500 };
-/** A costlier write counts as this much, or its user's next write could wait beyond its timeout. */
+/** A costlier write is charged this much in the queue, or its user's next write could wait beyond its timeout. */
 const costMsMax = 100;
 /** The weight of a connection's last write in the mean of its unforeseen work. */
 const lastWeight = 1 / 8;
@@ -66,7 +66,7 @@ export class Admission {
     this.release();
     if (this.#hasRoom) {
       this.#queue.serve(tab.client.log, write.costMs);
-      this.#propose(write, write.costMs, write.bytes);
+      this.#propose(write, write.expectedMs, write.bytes);
     } else {
       write.sinceIdleMs = this.#idleMs;
       this.#queue.push(tab.client.log, write);
@@ -82,7 +82,7 @@ export class Admission {
     this.#idleMs = idleMs;
     while (!queue.isEmpty && this.#hasRoom) {
       const { isWanted, expectedMs, bytes } = queue.head as Write;
-      const write = queue.take(isWanted ? expectedMs : 0);
+      const write = queue.take(isWanted ? Math.min(costMsMax, expectedMs) : 0);
       if (isWanted) this.#propose(write, expectedMs, bytes);
     }
   }
@@ -131,8 +131,8 @@ class Write implements FairJob, ClientWrite {
     this.#shared = shared;
     this.#tab = tab;
     this.#keys = keysOf(pending.request, shared.state);
-    this.costMs = this.expectedMs;
-    tab.client.writes.add(pending.data.byteLength);
+    this.costMs = Math.min(costMsMax, this.expectedMs);
+    tab.client.writes.add(this.bytes);
   }
 
   get isWanted(): boolean {
@@ -140,13 +140,13 @@ class Write implements FairJob, ClientWrite {
   }
 
   get bytes(): number {
-    return this.pending.data.byteLength + overheadBytes;
+    return this.pending.data.byteLength;
   }
 
   /** By what is known of its connection now. */
   get expectedMs(): number {
-    const seenMs = this.pending.data.byteLength * workMs.byte + this.#keys * workMs.key;
-    return Math.min(costMsMax, workMs.request + seenMs + this.#tab.client.unforeseenMs);
+    const keysMs = Math.max(0, this.#keys * workMs.key + this.#tab.client.unforeseenMs);
+    return workMs.request + this.bytes * workMs.byte + keysMs;
   }
 
   applying(): void {
@@ -165,7 +165,7 @@ class Write implements FairJob, ClientWrite {
     tab.grew(writtenBytes(state) - before.bytes + leases * leaseBytes, leases);
     const unforeseenMs =
       (state.kv.watches.notified - before.events) * workMs.event +
-      Math.max(0, slices * workMs.slice - this.#keys * workMs.key);
+      (slices > 0 ? slices * workMs.slice - this.#keys * workMs.key : 0);
     tab.client.unforeseenMs += lastWeight * (unforeseenMs - tab.client.unforeseenMs);
     this.end();
   }
@@ -175,7 +175,7 @@ class Write implements FairJob, ClientWrite {
     this.stage = "over";
     this.#shared.work.pass(this.workMark);
     this.#shared.bytes.pass(this.byteMark);
-    this.#tab.client.writes.remove(this.pending.data.byteLength);
+    this.#tab.client.writes.remove(this.bytes);
   }
 }
 

@@ -38,7 +38,7 @@ export class Client {
   readonly capped: Flow;
   readonly writes: Held;
   readonly waiting: Held;
-  /** The mean work of its recent writes that no request shows, such as for a key's watchers. */
+  /** By how much its recent writes exceeded their count, on average. It can be negative. */
   unforeseenMs = 0;
   /** The prefix of its last request, and the rows that it is counted in. */
   prefix = "";

@@ -4,11 +4,11 @@ import type { Caps } from "./caps.ts";
 import type { Tab } from "./client.ts";
 import { Held, isFullFor } from "./held.ts";
 import type { TurnShare } from "./turn-share.ts";
-import { overheadBytes } from "./work.ts";
 
 /** Requests that wait here, each with its overhead. Those that a cap delays may fill half of it. */
 const limit = { count: Infinity, bytes: 64 << 20 };
 const cappedLimit = { ...limit, bytes: limit.bytes / 2 };
+const overheadBytes = 1024;
 
 export class Gate {
   readonly #turns: TurnShare;

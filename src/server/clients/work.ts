@@ -10,6 +10,3 @@ export const workMs = {
   /** A slice of long work, which is bounded in keys and bytes. */
   slice: 1,
 } as const;
-
-/** What a queue counts for each request beyond its own bytes. */
-export const overheadBytes = 1024;

@@ -279,7 +279,10 @@ export class Proposals {
     const cost = costBytes(r) || (store.checkAdmin(who) ? 0 : authCostBytes(store, r));
     if (space.exceedsQuota(cost)) return "NoSpace";
     const isFirst = options.prioritizesRevocations === true && r.leaseRevoke !== undefined;
-    if (applyGap() > (isFirst ? priorityGapLimit : applyGapLimit)) return "ApplyBehind";
+    // The flood of one connection must not get the others refused.
+    const othersWrites = pending.count - (tab?.client.writes.count ?? 0);
+    if (applyGap() - othersWrites > (isFirst ? priorityGapLimit : applyGapLimit))
+      return "ApplyBehind";
     return isFullFor(tab?.client.writes, pending, this.#pendingLimit)
       ? "WriteQueueFull"
       : undefined;
