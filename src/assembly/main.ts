@@ -470,6 +470,7 @@ class ServerProcess {
     // Calls that still wait, for example for a leader, get an error before their connection closes.
     const cancel = this.#clock.after(drainMs / 2, () => void this.#member?.stop());
     await Promise.all([drained, this.#contenders?.stop()]);
+    await this.#member?.finishWrites();
     cancel();
     await this.#member?.stop();
     await this.#rpc?.close();

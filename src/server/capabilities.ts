@@ -4,6 +4,9 @@ import { hexId, type MemberId } from "../core/types.ts";
 import { toLatin1 } from "../lib/bytes.ts";
 import type { AskPeer } from "./transport.ts";
 
+/** A repeated Lock or Campaign on this member protects its key from a late withdrawal. */
+export const lockCapability = { locks: "1" } as const;
+
 /** Undefined if none of the member's URLs answers. Never rejects. */
 export async function capabilitiesOf(
   member: Member,

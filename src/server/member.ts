@@ -16,6 +16,7 @@ import type { Archive } from "./archive/archive.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
+import { capabilitiesOf, lockCapability } from "./capabilities.ts";
 import type { Caps } from "./clients/caps.ts";
 import type { Clients } from "./clients/clients.ts";
 import type { Gate } from "./clients/gate.ts";
@@ -308,6 +309,15 @@ export class Member implements TransportHandler {
     this.#sweep();
   }
 
+  /** Refuses new writes, and waits until the others are answered. `stop` ends the wait. */
+  async finishWrites(): Promise<void> {
+    const { pending, ports } = this.#parts;
+    this.proposals.refuseNew();
+    while (pending.count > 0 && this.#stopped === undefined) {
+      await new Promise<void>((resolve) => ports.clock.after(1, resolve));
+    }
+  }
+
   /** Fails pending requests, sends archivers the rest of the log, writes the applied state and closes the files. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
@@ -356,6 +366,14 @@ export class Member implements TransportHandler {
   }
 
   // --- requests ----------------------------------------------------------------------------
+
+  /** Whether every other member answers, and protects a won lock from a late withdrawal. */
+  async allProtectLocks(): Promise<boolean> {
+    const { state, askPeer, options } = this.#parts;
+    const others = state.cluster.members().filter(({ id }) => id !== this.id);
+    const asked = others.map((other) => capabilitiesOf(other, askPeer, options.electionMs));
+    return (await Promise.all(asked)).every((it) => it?.["locks"] === lockCapability.locks);
+  }
 
   /** Waits until everything committed before this call is applied here. */
   linearize(reply: ReadReply, caller?: Caller): void {

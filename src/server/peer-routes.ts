@@ -9,6 +9,7 @@ import { quoinVersion } from "../lib/version.ts";
 import { EtcdError, leasepb, ProtoError, rpcpb } from "../proto/index.ts";
 import type { ClientCredentials } from "./auth/index.ts";
 import type { Caller } from "./caller.ts";
+import { lockCapability } from "./capabilities.ts";
 import { handoverCapability } from "./cluster/handovers.ts";
 import { renewBatch } from "./leases/lease-forwarding.ts";
 import type { Member } from "./member.ts";
@@ -74,7 +75,7 @@ export function memberRoutes(member: Member) {
       json(
         versionJson(member, {
           ...{ ...v2Capability, ...handoverCapability, ...quotaCapability, ...copyCapability },
-          ...{ ...memoryReport(member), ...member.health.report },
+          ...{ ...lockCapability, ...memoryReport(member), ...member.health.report },
         }),
       ),
     // etcd cannot parse the answer if a newline follows.

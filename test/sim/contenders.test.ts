@@ -173,3 +173,15 @@ for (const seed of [1, 2, 3].map((i) => `${process.env["FUZZ_SEED"] ?? 0}/${i}`)
     }
   });
 }
+
+test("beside etcd, a withdrawal is not repeated, because a retry may have won there", async () => {
+  using story = await LineStory.of();
+  story.likeEtcd.add(3);
+  const waiter = await story.waiter("Lock");
+  story.w.isolate(story.host(2));
+  waiter.cancel();
+  await story.pass(10_000);
+  story.w.network.heal();
+  await story.pass(20_000);
+  assert.ok(story.hasKey(second));
+});

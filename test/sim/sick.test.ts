@@ -339,3 +339,17 @@ for (const isDead of [false, true]) {
     assert.deepEqual([story.leader === 1, story.counts.handOvers], [isDead, isDead ? 0 : 1]);
   });
 }
+
+test("a hung follower that needs a snapshot goes out, and returns with its disk", async () => {
+  const short = { snapshotCount: 20, catchupEntries: 5, raftLogBytes: 1000, walSegmentBytes: 8192 };
+  using story = await SickStory.of(3, { ...short, writeBehind: undefined });
+  await story.write(1, 200);
+  story.w.isolate(story.host(2));
+  story.host(2).disk.hang();
+  await story.write(1, 1500, Buffer.alloc(2000));
+  await story.pass(5000);
+  story.w.network.heal();
+  await story.within(5000, () => story.member(2).health.isOut);
+  story.host(2).disk.thaw();
+  await story.within(15_000, () => story.states.join("") === "");
+});

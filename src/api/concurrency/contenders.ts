@@ -31,6 +31,8 @@ export class Contenders {
   /** Each call that waits or withdraws, with the way to end its wait. */
   readonly #waiting = new Map<Promise<unknown>, (code: EtcdErrorCode) => void>();
   #isStopped = false;
+  /** The question to the other members that is under way. */
+  #areLocksProtected: Promise<boolean> | undefined;
 
   constructor(ctx: Pick<ApiContext, "member" | "clock">) {
     this.#ctx = ctx;
@@ -78,7 +80,7 @@ export class Contenders {
    * because the caller's cap, token or permission may be the reason for the failure.
    */
   async #withdraw(place: PlaceInLine, attempts: number): Promise<void> {
-    const { member, clock } = this.#ctx;
+    const { member } = this.#ctx;
     const { key, modRevision } = place;
     const txn = rpcpb.newTxnRequest({
       compare: [rpcpb.newCompare({ key, target: rpcpb.CompareTarget.MOD, modRevision })],
@@ -89,8 +91,20 @@ export class Contenders {
     const error = await new Promise<EtcdError | undefined>((reply) =>
       member.proposals.propose(rpcpb.newInternalRaftRequest({ txn }), reply, who),
     );
-    if (error === undefined || error.code === "Stopped" || attempts === 1) return;
-    clock.after(member.options.electionMs, () => void this.#withdraw(place, attempts - 1));
+    if (error !== undefined && error.code !== "Stopped") this.#withdrawLater(place, attempts - 1);
+  }
+
+  /** On etcd or an older release, a retry may have won with this key and left it unchanged. */
+  #withdrawLater(place: PlaceInLine, attempts: number): void {
+    if (attempts === 0) return;
+    const { member, clock } = this.#ctx;
+    clock.after(member.options.electionMs, async () => {
+      this.#areLocksProtected ??= member.allProtectLocks().finally(() => {
+        this.#areLocksProtected = undefined;
+      });
+      if (await this.#areLocksProtected) await this.#withdraw(place, attempts);
+      else this.#withdrawLater(place, attempts - 1);
+    });
   }
 }
 

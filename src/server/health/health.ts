@@ -156,6 +156,8 @@ export class Health {
     if (options.stepAside !== true) return;
     this.#vitals.tick(lateMs);
     this.#noticeLeaderless();
+    // The next leader may send a snapshot, and then no append shows that it waits.
+    if (this.#deps.node.leader === noMember) this.#isProbed = true;
     const suspected = this.#suspect();
     if (suspected === undefined) {
       this.#answers.clear();
