@@ -210,7 +210,7 @@ export const serverMutants: readonly ServerMutant[] = [
   ...familyMutants,
 ];
 
-const folders = ["lib", "core", "proto", "ports", "storage", "server"];
+const folders = ["lib", "core", "pool", "proto", "ports", "storage", "server"];
 
 /** Loads a copy of src/server and its dependencies with the mutation applied. */
 export async function mutatedServer(
