@@ -50,7 +50,13 @@ export const families = {
   },
   backup: {
     adds: "clients take snapshots, stall and leave",
-    seeds: ["backup/1", "backup/behind/9", "backup/behind/29", "v2/backup/24"],
+    seeds: [
+      "backup/1",
+      "backup/behind/9",
+      "backup/behind/29",
+      "backup/behind/1022",
+      "v2/backup/24",
+    ],
     troubles: [
       "snapshot read to its end",
       "snapshot client leaves",
@@ -78,6 +84,7 @@ export const families = {
       ...[7, 10, 34].map((n) => `budgets/behind/slow/${n}`),
       ...[2, 8].map((n) => `budgets/large/behind/${n}`),
       "v2/budgets/79",
+      "v2/budgets/1005",
     ],
     troubles: ["sorted txn", "large delete", "large revocation", "log kept for a follower"],
   },
@@ -136,7 +143,7 @@ export const families = {
   },
   sick: {
     adds: "disks are slow or hang, at last without an end",
-    seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/1003", "archive/sick/5"],
+    seeds: ["sick/1", "sick/behind/2", "small/sick/3", "threads/sick/1013", "archive/sick/5"],
     troubles: [
       "applied ahead",
       "watcher is sent away",
@@ -156,7 +163,14 @@ export const families = {
   },
   copies: {
     adds: "copied snapshots carry the sender's checkpoint, and some get a flipped bit",
-    seeds: ["copies/1", "copies/2", "copies/slices/3", "copies/quotas/4", "copies/peer/5"],
+    seeds: [
+      "copies/1",
+      "copies/2",
+      "copies/1000",
+      "copies/slices/3",
+      "copies/quotas/4",
+      "copies/peer/5",
+    ],
     troubles: ["copy with a checkpoint", "copy is damaged on its way"],
   },
   off: {
