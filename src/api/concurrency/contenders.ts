@@ -98,13 +98,14 @@ export class Contenders {
   #withdrawLater(place: PlaceInLine, attempts: number): void {
     if (attempts === 0) return;
     const { member, clock } = this.#ctx;
-    clock.after(member.options.electionMs, async () => {
+    const attempt = async (): Promise<void> => {
       this.#areLocksProtected ??= member.allProtectLocks().finally(() => {
         this.#areLocksProtected = undefined;
       });
       if (await this.#areLocksProtected) await this.#withdraw(place, attempts);
       else this.#withdrawLater(place, attempts - 1);
-    });
+    };
+    clock.after(member.options.electionMs, () => void attempt());
   }
 }
 
