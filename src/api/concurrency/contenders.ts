@@ -1,5 +1,4 @@
 /** The line of keys in which Lock and Campaign calls wait (src/api/DESIGN.md#locks-and-elections). */
-import { root } from "../../core/auth/index.ts";
 import type { LeaseId, Revision } from "../../core/types.ts";
 import { EtcdError, type EtcdErrorCode, type mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status } from "../../rpc/index.ts";
@@ -86,8 +85,7 @@ export class Contenders {
       compare: [rpcpb.newCompare({ key, target: rpcpb.CompareTarget.MOD, modRevision })],
       success: [rpcpb.newRequestOp({ requestDeleteRange: rpcpb.newDeleteRangeRequest({ key }) })],
     });
-    const { enabled, revision } = member.state.auth.store;
-    const who = enabled ? { username: root, revision } : undefined;
+    const who = member.proposals.asRoot();
     const error = await new Promise<EtcdError | undefined>((reply) =>
       member.proposals.propose(rpcpb.newInternalRaftRequest({ txn }), reply, who),
     );

@@ -166,7 +166,7 @@ export class Proposals {
   /** Revokes a lease that has expired; undefined when the proposal was refused. */
   leaseExpire(id: LeaseId, ended: () => void): Pending | undefined {
     const r = rpcpb.newInternalRaftRequest({ leaseRevoke: { id } });
-    return this.propose(r, ended, this.#asRoot());
+    return this.propose(r, ended, this.asRoot());
   }
 
   /**
@@ -179,13 +179,14 @@ export class Proposals {
     reply: Reply<TxnResult>,
   ): void {
     const request = rpcpb.newInternalRaftRequest({ txn });
-    const pending = this.#register(request, reply, true, this.#asRoot());
+    const pending = this.#register(request, reply, true, this.asRoot());
     if (pending === undefined || append(pending.data)) return;
     this.#deps.pending.takeByData(pending.data);
     reply(new EtcdError("NotLeader"));
   }
 
-  #asRoot(): AuthInfo | undefined {
+  /** The user of the member's own writes. */
+  asRoot(): AuthInfo | undefined {
     const { enabled, revision } = this.#deps.state.auth.store;
     return enabled ? { username: root, revision } : undefined;
   }
