@@ -174,12 +174,16 @@ test("an entry without data is named by the one before it, and a hold that diffe
     assert.equal(await refusal(s.follow({ after: other, ignoreChecksum: true })), "served");
     assert.equal(await refusal(s.follow({ after: { ...noOp, prior: 0 } })), "served");
     const kept = await s.keep({ history: "h", index: noOp.index, verify: noOp });
-    assert.deepEqual([kept.ancestry, kept.timedAfter], [{ held: ["h"], past: [] }, end.index]);
+    assert.deepEqual(
+      [kept.ancestry?.held, kept.ancestry?.past, kept.timedAfter],
+      [["h"], [], end.index],
+    );
     assert.ok(kept.wallMs >= begunMs);
     await assert.rejects(s.keep({ history: "h", index: noOp.index, verify: other }));
   }
   await using s = await serve(dir.path);
-  assert.deepEqual((await s.keep({ history: "new" })).ancestry, { held: ["new"], past: ["h"] });
+  const { ancestry } = await s.keep({ history: "new" });
+  assert.deepEqual([ancestry?.held, ancestry?.past], [["new"], ["h"]]);
 });
 
 test("a restore leaves no hold, and its log can be followed from the very start", async () => {
@@ -198,7 +202,7 @@ test("a restore leaves no hold, and its log can be followed from the very start"
   await using s = await serve(dataDir, { snapshotCount: 1000 });
   const probe = () => s.keep({ history: "h", release: true });
   const { wasHeld, ancestry } = await probe();
-  assert.deepEqual([wasHeld, ancestry], [false, { held: [], past }]);
+  assert.deepEqual([wasHeld, ancestry?.held, ancestry?.past], [false, [], past]);
   const keys = await write(s.member, 3);
   assert.equal((await probe()).timedAfter, s.member.appliedIndex, "a probe starts no marks");
   assert.deepEqual((await positionOfSnapshot(s.client))?.past, past);

@@ -83,5 +83,9 @@ export function joinedAncestry(
   const known = answers.flatMap(({ ancestry }) => ancestry ?? []);
   if (known.length === 0) return undefined;
   const all = (field: "held" | "past"): string[] => [...new Set(known.flatMap((it) => it[field]))];
-  return { held: all("held"), past: all("past") };
+  return {
+    identity: known.find((it) => it.identity?.id)?.identity,
+    held: all("held"),
+    past: all("past"),
+  };
 }

@@ -128,7 +128,7 @@ async function ancestryOf(client: Client, { logger }: Job): Promise<quoinpb.Ance
       return [];
     });
   const answers = await Promise.all(client.endpoints.map(ask));
-  return joinedAncestry(answers.flat()) ?? { held: [], past: [] };
+  return joinedAncestry(answers.flat()) ?? { held: [], past: [], identity: undefined };
 }
 
 async function evidenceOf(

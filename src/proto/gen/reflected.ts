@@ -94,6 +94,31 @@ export const reflected: INamespace = {
       }
      }
     },
+    "Identity": {
+     "fields": {
+      "id": {
+       "type": "string",
+       "id": 1
+      },
+      "parents": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 2
+      },
+      "parent_revision": {
+       "type": "int64",
+       "id": 3
+      },
+      "is_late": {
+       "type": "bool",
+       "id": 4
+      },
+      "index": {
+       "type": "uint64",
+       "id": 5
+      }
+     }
+    },
     "Position": {
      "fields": {
       "index": {
@@ -283,6 +308,10 @@ export const reflected: INamespace = {
        "rule": "repeated",
        "type": "string",
        "id": 2
+      },
+      "identity": {
+       "type": "quoinpb.Identity",
+       "id": 3
       }
      }
     },

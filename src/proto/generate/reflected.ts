@@ -8,6 +8,7 @@ import protobuf from "protobufjs";
 const packageNames: ReadonlyMap<string, string> = new Map([
   ["rpcpb", "etcdserverpb"],
   ["handoverpb", "quoinpb"],
+  ["identitypb", "quoinpb"],
   ["healthpb", "grpc.health.v1"],
   ["reflectionpb", "grpc.reflection.v1"],
 ]);

@@ -166,7 +166,7 @@ export class Archive {
       wasHeld,
       oldestIndex: Math.min(this.#log.begin + 1, applier.appliedIndex),
       isLeader: node.isLeader,
-      ancestry: { held: this.holds.histories, past: [...this.holds.past] },
+      ancestry: { held: this.holds.histories, past: [...this.holds.past], identity: undefined },
       wallMs: clock.wallMs(),
       timedAfter: this.#times?.firstIndex ?? applier.appliedIndex,
     };
