@@ -23,22 +23,15 @@ export async function runJob(
 ): Promise<JobReport> {
   const options = given.lacksCluster ? await withSoleCluster(given, job) : given;
   switch (options.kind) {
-    case "save": {
-      const found =
-        options.lineage === unknownLineage &&
-        (await job.steps.run("lineage", async () =>
-          (await import("./lineage/find.ts")).findLineage(options, job),
-        ));
-      const { save } = await import("./save/save.ts");
-      return save({ ...options, ...found }, job, await localMachine(job));
-    }
+    case "save":
+      return (await import("./save/save.ts")).save(options, job, await localMachine(job));
     case "archive": {
       const { runArchiver } = await import("./archiver/archiver.ts");
       const collect = exposeCollector();
       const archive = (o: ArchiveOptions, job: Job): Promise<JobReport> =>
         runArchiver(o, job, () => collect({ type: "major" }));
       if (options.lineage !== unknownLineage) return archive(options, job);
-      const { archiveWithDefaultLineage } = await import("./lineage/archiving.ts");
+      const { archiveWithDefaultLineage } = await import("./archiver/default-lineage.ts");
       return archiveWithDefaultLineage(options, job, archive);
     }
     case "restore":

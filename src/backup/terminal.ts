@@ -9,7 +9,6 @@ import { retries } from "./storage/remote/retry.ts";
 import type { JobReport } from "./types.ts";
 
 const stepNames: Readonly<Record<string, string>> = {
-  lineage: "Identifying the cluster",
   sweep: "Removing unfinished uploads",
   upload: "Storing the snapshot",
   verify: "Verifying",

@@ -133,7 +133,7 @@ export interface Manifest {
     /** The archiver took it, so it does not count for the schedule's retention. */
     readonly extra?: true;
   };
-  /** Absent if an older release wrote it, or if the Job could not list the storage. */
+  /** Absent if an older release wrote it. */
   readonly origin?: BackupOrigin;
   readonly quoinVersion: string;
   /** No quorum: acknowledged writes may be missing. */
@@ -159,8 +159,40 @@ export interface BackupOrigin {
   readonly firstMs?: number;
   /** The furthest entry that a stored base of the backup's histories had when the backup began. */
   readonly seenBaseIndex?: number;
-  /** Where other histories ended when it began. */
+  /** Where other histories ended when it began. Absent if the Job could not list the storage. */
   readonly others?: readonly SeenEnd[];
+  /** Absent if the members are etcd or an older release. */
+  readonly identity?: DataIdentity;
+  /** Absent if an older release wrote it, or if the Job could not list the storage. */
+  readonly line?: LineRecord;
+  /** Hashes of the members' client addresses. */
+  readonly places?: readonly string[];
+  /** A backup's last entry of the log, as in quoinpb.Position. */
+  readonly entry?: Pick<NonNullable<Manifest["archive"]>, "index" | "term" | "checksum" | "prior">;
+  /** The number of a backup's keys. */
+  readonly keys?: number;
+}
+
+/** What the members have agreed on (src/server/DESIGN.md#the-id). */
+export interface DataIdentity {
+  readonly id: string;
+  /** Nearest first. */
+  readonly parents?: readonly string[];
+  /** Set if the data was restored. It does not include the bump. */
+  readonly parentRevision?: number;
+  /** The data is older than its ID, so it may be stored under another one too. */
+  readonly isLate?: true;
+}
+
+/** Every object of a line repeats this (src/backup/choice/DESIGN.md#lines). */
+export interface LineRecord {
+  readonly id: string;
+  /** The sequence of its first object. */
+  readonly since: number;
+  /** The line of this storage that it was restored from. */
+  readonly parent?: string;
+  /** The lines whose backups its retention may delete. */
+  readonly replaces?: readonly string[];
 }
 
 export interface SeenEnd {
@@ -205,7 +237,7 @@ export interface JobReport {
   };
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
-  /** Set by `newest`, a restore or a promotion if its result may not be the wanted state. `message` has these sentences too. */
+  /** Set by `newest`, a restore or a promotion if its result may not be the wanted state, and by `save` if the next restore's may not be. `message` has these sentences too. */
   readonly warning?: string;
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;

@@ -66,7 +66,7 @@ test("unrelated clusters of one name are refused and listed; restored ones are o
   storeSound(destination, day(4), { lineage: "x" });
   await assert.rejects(newest(destination), {
     code: "AmbiguousSource",
-    message: /lineage x has 1, .*lineage c has 3, /,
+    message: /--lineage=c or --key=\S+20260503.*revision 7.*--lineage=x or --key=\S+20260504/,
   });
   assert.equal((await newest(destination, { lineage: "a" })).manifest?.key, last.key);
   await assert.rejects(newest(destination, { lineage: "typo" }), { code: "NoVerifiedBackup" });

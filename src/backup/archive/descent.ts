@@ -24,6 +24,13 @@ export function endOf({ id, segments, rejected, bases }: ArchivedHistory): SeenE
   return { history: id, last, endMs, revision: revision || (ofBase ?? 0) };
 }
 
+/** The time, raised above the sequence of all that is stored. */
+export const nextSequence = (contents: ArchiveContents, nowMs: number): number =>
+  [...contents.histories, ...manifestsOf(contents)].reduce(
+    (most, it) => Math.max(most, sequenceOf(it) + 1),
+    Math.round(nowMs),
+  );
+
 /** The origin of something that begins now. `others` are in order, and the last ones are kept. */
 export function newOrigin(
   kind: "history" | "backup",
@@ -36,9 +43,8 @@ export function newOrigin(
   },
 ): BackupOrigin {
   const nearest = (ids: readonly string[]) => [...new Set(ids)].slice(0, parentsMax[kind]);
-  const earlier = [...contents.histories, ...manifestsOf(contents)].map(sequenceOf);
   return {
-    sequence: earlier.reduce((most, it) => Math.max(most, it + 1), Math.round(nowMs)),
+    sequence: nextSequence(contents, nowMs),
     ...(known.parents && { parents: nearest(known.parents) }),
     ...(known.continues?.length && { continues: nearest(known.continues) }),
     others: known.others.slice(-recordedMax[kind]),
@@ -58,7 +64,7 @@ export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
  */
 export function pastOf(backup: Manifest): string[] {
   const { archive, origin, key, quoinVersion } = backup;
-  // Since 0.4, a backup lacks its origin only if the Job could not list the storage.
+  // Since 0.4, a backup lacks these ends only if the Job could not list the storage.
   const isStray = origin ? origin.others?.length !== 0 : quoinVersion !== "0.1.0";
   const stray = isStray ? [`stray-${shortHash(key)}`] : [];
   const own = archive?.histories.length ? archive.histories : [...stray, backupParentOf(backup)];
@@ -179,6 +185,10 @@ export function ancestryOf(history: ArchivedHistory, all: readonly ArchivedHisto
   return [history.id, ...(history.origin?.parents ?? earlier.reverse())];
 }
 
+/** Whether their writers have recorded two lines. */
+const areApart = ({ origin: a }: Manifest, { origin: b }: ArchivedHistory): boolean =>
+  a?.line !== undefined && b?.line !== undefined && a.line.id !== b.line.id;
+
 /** Rival: it is of another cluster, and the history has gone on beside that. */
 export type Standing = "Earlier" | "Later" | "Rival";
 
@@ -206,7 +216,7 @@ export function standingOf(
   if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
   const growth = growthOf(history, was, startMs);
   if (growth === "None") return "Later";
-  if (was.differs || cluster.clusterID !== history.clusterID)
+  if (was.differs || cluster.clusterID !== history.clusterID || areApart(backup, history))
     return growth === "Late" ? "Later" : "Rival";
   // The backup is of this cluster, from a member without the hold. So revisions can be compared.
   return revision > (history.runs.at(-1)?.revision ?? 0) ? "Later" : "Earlier";

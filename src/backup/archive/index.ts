@@ -48,9 +48,16 @@ export {
   startOfHistory,
 } from "./read.ts";
 export { writeRejection } from "./rejections.ts";
-export { type ChosenState, described, type ResolvedTarget } from "./resolved.ts";
+export {
+  type ArchivedState,
+  choiceOfBackup,
+  choiceOfWindow,
+  described,
+  type ResolvedTarget,
+  severalLines,
+} from "./resolved.ts";
 export { byEnd } from "./runs.ts";
 export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";
-export { type HistoryChoice, resolveTarget } from "./targets.ts";
+export { resolveTarget } from "./targets.ts";
 export { completeMsOf, type TimeLine, timeLineOf } from "./time-line.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

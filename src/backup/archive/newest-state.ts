@@ -17,7 +17,8 @@ import {
 } from "./descent.ts";
 import { contradiction } from "./read.ts";
 import {
-  type ChosenState,
+  type ArchivedState,
+  choiceOfBackup,
   choiceOfWindow,
   resolvedIn,
   severalLines,
@@ -33,7 +34,7 @@ const twoClusters = "Several clusters of this name were alive at the same time";
 export function newestState(
   among: readonly ArchivedHistory[],
   backups: readonly Manifest[],
-): ChosenState {
+): ArchivedState {
   const lines = linesOf(headsOf(among));
   if (lines.length > 1) throw severalLines(twoClusters, lines.map(choiceOf));
   const [head] = lines;
@@ -91,10 +92,7 @@ function assertNoRival(
   const [rival] = backups
     .filter((it) => sequenceOf(it) > since && standingOf(it, head, among) === "Rival")
     .sort(newestFirst);
-  if (rival === undefined) return;
-  const { key, cluster, revision, startTime } = rival;
-  const other = `--key=${key} has cluster ${cluster.clusterID} with revision ${revision} (${startTime})`;
-  throw severalLines(twoClusters, [choiceOf(head), other]);
+  if (rival !== undefined) throw severalLines(twoClusters, [choiceOf(head), choiceOfBackup(rival)]);
 }
 
 /** Throws if newer log is broken. Log that has never had a base only gives a warning. */

@@ -19,11 +19,11 @@ export interface ResolvedTarget {
   readonly throughIndex: number;
 }
 
-/** What a restore would take. */
-export interface ChosenState {
+/** What the log offers for a target. */
+export interface ArchivedState {
   /** Undefined only without a target, if the newest verified backup is the newest state. */
   readonly resolved: ResolvedTarget | undefined;
-  /** Set if this backup is newer than the log. */
+  /** Set if no log is newer than this backup. */
   readonly backup?: Manifest;
   /** The histories among which it was chosen. */
   readonly among: readonly ArchivedHistory[];
@@ -69,8 +69,18 @@ export const described = (windows: readonly ArchiveWindow[]): string =>
     .join(", ");
 
 /** One line of a refusal: the flag that chooses the window, and what it has. */
-export const choiceOfWindow = (window: ArchiveWindow, { clusterID }: ArchivedHistory): string =>
-  `--history=${window.history} has cluster ${clusterID} with ${spanOf(window)}`;
+export function choiceOfWindow(window: ArchiveWindow, { clusterID }: ArchivedHistory): string {
+  const keys = keysOf(window.bases.at(-1)?.manifest);
+  return `--history=${window.history} has cluster ${clusterID} with ${spanOf(window)}${keys && `${keys} in its last base`}`;
+}
+
+export const choiceOfBackup = (it: Manifest): string =>
+  `--key=${it.key} has cluster ${it.cluster.clusterID} with revision ${it.revision} (${it.startTime})${keysOf(it)}`;
+
+function keysOf(backup: Manifest | undefined): string {
+  const keys = backup?.origin?.keys;
+  return keys === undefined ? "" : ` and ${keys} ${keys === 1 ? "key" : "keys"}`;
+}
 
 export const severalLines = (what: string, choices: readonly string[]): BackupError =>
   new BackupError(

@@ -3,8 +3,6 @@
 import { utcText } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
-import { hasManifest, visibleDamage } from "../catalog/catalog.ts";
-import { familyOf, isSafetyBackup, newestFirst, unrelatedClusters } from "../catalog/family.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
 import {
@@ -13,25 +11,15 @@ import {
   type ArchiveWindow,
   dueMsOf,
   isOpen,
-  manifestsOf,
-  ofFamily,
   windowsOf,
 } from "./contents.ts";
-import {
-  areConcurrent,
-  areOneLine,
-  headsOf,
-  isLater,
-  rivalsOf,
-  shareBase,
-  toleranceMs,
-} from "./descent.ts";
+import { areConcurrent, areOneLine, isLater, rivalsOf, shareBase, toleranceMs } from "./descent.ts";
 import { newerFormat } from "./frames.ts";
 import { spanMsOf } from "./merge.ts";
 import { newestState } from "./newest-state.ts";
 import { contradiction } from "./read.ts";
 import {
-  type ChosenState,
+  type ArchivedState,
   choiceOfWindow,
   described,
   namedMax,
@@ -42,19 +30,13 @@ import {
 } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
 
-/** As `--schedule` and `--lineage`. */
-export interface HistoryChoice {
-  readonly schedule?: string | undefined;
-  readonly lineage?: string | undefined;
-}
-
-/** Throws BackupError, with TargetUnavailable or AmbiguousSource. */
+/** `backups` may be taken if they are newer than the log. Throws BackupError, with TargetUnavailable or AmbiguousSource. */
 export function resolveTarget(
   all: ArchiveContents,
   target: ArchiveTarget = {},
-  choice: HistoryChoice = {},
-): ChosenState {
-  const { catalog, family } = narrowed(all, target.history, choice);
+  backups: readonly Manifest[] = [],
+): ArchivedState {
+  const catalog = target.history === undefined ? all : narrowed(all, target.history);
   const among = catalog.histories;
   let resolved: ResolvedTarget | undefined;
   try {
@@ -71,7 +53,13 @@ export function resolveTarget(
     return { resolved, among, warnings };
   }
   assertKnownFormat(catalog);
-  const state = newestState(among, restorableBackups(catalog, family, choice));
+  const bases = new Set(
+    windowsOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
+  );
+  const state = newestState(
+    among,
+    backups.filter((it) => !it.possiblyStale && !bases.has(it.key)),
+  );
   if (state.resolved === undefined && target.history !== undefined)
     throw unavailable(noWindow(catalog));
   return state;
@@ -85,40 +73,12 @@ function atTarget(catalog: ArchiveContents, target: ArchiveTarget): ResolvedTarg
   return targetIndex === undefined ? undefined : atIndex(catalog, targetIndex);
 }
 
-/** The histories that the choice means, as `newest` finds a backup. */
-function narrowed(
-  all: ArchiveContents,
-  id: string | undefined,
-  { schedule, lineage }: HistoryChoice,
-): { readonly catalog: ArchiveContents; readonly family: ReadonlySet<string> } {
-  if (id !== undefined) {
-    const histories = all.histories.filter((it) => it.id === id);
-    const newer = all.newer.filter(({ key }) => key.endsWith(`/${id}.json`));
-    if (histories.length + newer.length > 0)
-      return { catalog: { ...all, histories, newer }, family: new Set() };
-    const others = described(windowsOf(all));
-    throw unavailable(`The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`);
-  }
-  const manifests = manifestsOf(all);
-  const wanted = manifests
-    .filter((it) => (schedule ?? it.schedule) === it.schedule)
-    .sort(newestFirst);
-  const own = { lineage: lineage ?? wanted[0]?.lineage ?? "", schedule };
-  const family = familyOf(own, manifests);
-  const catalog = ofFamily(all, own);
-  const other = all.histories.findLast(
-    (it) =>
-      it.windows.length > 0 && !family.has(it.lineage) && (schedule ?? it.schedule) === it.schedule,
-  );
-  const stranger =
-    other ??
-    (windowsOf(catalog).length > 0 ? wanted.find((it) => !family.has(it.lineage)) : undefined);
-  if (lineage !== undefined || stranger === undefined) return { catalog, family };
-  throw unrelatedClusters("The storage", manifests, (lineages) => {
-    const histories = all.histories.filter((it) => lineages.has(it.lineage));
-    const window = headsOf(histories).at(-1)?.windows.at(-1);
-    return window && `and log up to ${utcText(window.toMs)} at revision ${revisionsOf(window)[1]}`;
-  });
+function narrowed(all: ArchiveContents, id: string): ArchiveContents {
+  const histories = all.histories.filter((it) => it.id === id);
+  const newer = all.newer.filter(({ key }) => key.endsWith(`/${id}.json`));
+  if (histories.length + newer.length > 0) return { ...all, histories, newer };
+  const others = described(windowsOf(all));
+  throw unavailable(`The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`);
 }
 
 function assertKnownFormat({ newer }: ArchiveContents): void {
@@ -258,25 +218,4 @@ function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget 
   throw unavailable(
     `Entry ${targetIndex} is not in the archive. The entries ${entries.join(" and ")} can be restored.`,
   );
-}
-
-/** The backups that `newest` could take, and that no log leads on from. */
-function restorableBackups(
-  catalog: ArchiveContents,
-  family: ReadonlySet<string>,
-  { schedule }: HistoryChoice,
-): Manifest[] {
-  const bases = new Set(
-    windowsOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
-  );
-  const isWanted = (it: Manifest): boolean =>
-    family.has(it.lineage) &&
-    (schedule ?? it.schedule) === it.schedule &&
-    !it.possiblyStale &&
-    !isSafetyBackup(it);
-  return catalog.backups
-    .filter(hasManifest)
-    .filter((it) => it.manifest.verified !== undefined && visibleDamage(it) === undefined)
-    .map(({ manifest }) => manifest)
-    .filter((it) => isWanted(it) && !bases.has(it.key));
 }

@@ -127,6 +127,7 @@ export class Histories {
     const id = newHistoryId();
     const start = await firstHold(members, survey.leader, id);
     try {
+      const identified = await members.identify(survey.leader, store, catalog);
       const others = [
         ...(await this.#endsElsewhere(catalog, descent.parents)),
         ...catalog.histories.map(endOf),
@@ -138,7 +139,10 @@ export class Histories {
         ...{ id, clusterID: survey.clusterId.toString(16), lineage, cause, intervalMs, start },
         ...(ancestors && { ancestors }),
         ...(schedule && { schedule }),
-        origin: newOrigin("history", catalog, Date.now(), { ...descent, others }),
+        origin: {
+          ...newOrigin("history", catalog, Date.now(), { ...descent, others }),
+          ...identified,
+        },
         beginTime: new Date(beginMs).toISOString(),
       };
       const record = await beginHistory(store, fields, lockFrom(o, Date.now()));

@@ -12,6 +12,7 @@ import {
 } from "../../client/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
+import type { ArchiveContents, ArchiveStore } from "../archive/index.ts";
 import {
   isDenied,
   type MemberView,
@@ -21,6 +22,7 @@ import {
 } from "../cluster/choose-member.ts";
 import { askTimeoutMs, hasEntry, joinedAncestry, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
+import { type Identified, identify } from "../identity/find.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { Clocks } from "./times.ts";
 
@@ -123,6 +125,17 @@ export class Members implements Disposable {
     const values = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
     if (values.length === 0) await asked[0];
     return joinedAncestry(values);
+  }
+
+  /** What a history records that begins on this member. */
+  async identify(
+    seen: SeenMember,
+    store: ArchiveStore,
+    contents: ArchiveContents,
+  ): Promise<Identified["origin"]> {
+    const member = { ...seen, possiblyStale: false };
+    const asked = { client: this.#client as Client, member, store, signal: this.#signal };
+    return (await identify(this.#options, contents, { ...asked, nowMs: Date.now })).origin;
   }
 
   [Symbol.dispose](): void {

@@ -23,6 +23,7 @@ import {
   withWindows,
   writeSealed,
 } from "../archive/index.ts";
+import { ambiguityIn } from "../choice/choose.ts";
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
@@ -52,7 +53,7 @@ export class Upkeep {
   /** The history whose newest log can be restored. */
   restorable: string | undefined;
   problem: string | undefined;
-  /** Set while another cluster's history makes a restore ambiguous. */
+  /** Set while another cluster makes a restore ambiguous. */
   rival: string | undefined;
   /** Resolves when no child runs. It never rejects. */
   base: Promise<unknown> = Promise.resolve();
@@ -139,7 +140,7 @@ export class Upkeep {
     await this.#readRecipients(history, writer);
     const family = ofFamily(catalog, o);
     const isRestorable = await this.#show(family, writer, members.clocks);
-    this.rival = rivalProblem(history, catalog, o.windowMs);
+    this.rival = rivalProblem(history, catalog, o.windowMs) ?? ambiguityIn(catalog);
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
@@ -273,7 +274,7 @@ export class Upkeep {
         // The archiver's own clock may be the wrong one.
         const nowMs = (): number => Math.min(Date.now(), Math.floor(clocks.now().lowMs));
         const job = { ...this.#job, nowMs };
-        await retention(this.#options, job);
+        await retention(this.#options, job, { history: writer.history.id });
         this.#pruneProblem = job.pruned?.problem;
         this.#prunedAt = performance.now();
       }

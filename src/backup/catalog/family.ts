@@ -1,6 +1,5 @@
-/** Tells which clusters of one name are related by restores. Does no I/O. */
+/** Orders backups, and tells which lineages are linked by `ancestors`. Does no I/O. */
 
-import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
 
 export type Descent = Pick<Manifest, "lineage" | "ancestors">;
@@ -57,11 +56,8 @@ export const isFinalOrSafety = (it: Named): boolean =>
   (it.schedule === undefined && /-(final|abandoned)-[0-9a-f]{8}$/.test(it.backup));
 
 /** The manifest with the family's other lineages as its ancestors, newest first. */
-export function withFamily(
-  chosen: Manifest,
-  known: readonly Manifest[],
-  family = familyOf(chosen, known),
-): Manifest {
+export function withFamily(chosen: Manifest, known: readonly Manifest[]): Manifest {
+  const family = familyOf(chosen, known);
   const lineages = new Set([
     ...known
       .toSorted(newestFirst)
@@ -72,30 +68,4 @@ export function withFamily(
   lineages.delete(chosen.lineage);
   const ancestors = [...lineages].slice(0, ancestorsMax);
   return { ...chosen, ...(ancestors.length > 0 && { ancestors }) };
-}
-
-/** The most families that a message lists. */
-const familiesMax = 8;
-
-/** The refusal to choose among unrelated clusters. `lastOf` describes a family that has more than its backups. */
-export function unrelatedClusters(
-  where: string,
-  known: readonly Manifest[],
-  lastOf?: (family: ReadonlySet<string>) => string | undefined,
-): BackupError {
-  const lines: string[] = [];
-  for (let left = known.toSorted(newestFirst); left.length > 0 && lines.length < familiesMax; ) {
-    const [newest] = left as [Manifest];
-    const family = familyOf(newest, known);
-    const others = left.filter(({ lineage }) => !family.has(lineage));
-    const last =
-      lastOf?.(family) ?? `the newest from ${newest.startTime} at revision ${newest.revision}`;
-    lines.push(`lineage ${newest.lineage} has ${left.length - others.length}, ${last}`);
-    left = others;
-  }
-  return new BackupError(
-    "AmbiguousSource",
-    `${where} holds backups of unrelated clusters that had the same name: ${lines.join("; ")}. Nothing ` +
-      "was restored. Choose one by its lineage (--lineage), or name a backup by its key.",
-  );
 }

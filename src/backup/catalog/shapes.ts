@@ -64,6 +64,27 @@ export const originShape: Check = absentOr(
     continues: absentOr(listOf(text)),
     firstMs: absentOr(upTo(timeMsMax)),
     seenBaseIndex: absentOr(count),
+    identity: absentOr(
+      objectOf({ id: text, parents: absentOr(listOf(text)), parentRevision: absentOr(count) }),
+    ),
+    line: absentOr(
+      objectOf({
+        id: text,
+        since: count,
+        parent: absentOr(text),
+        replaces: absentOr(listOf(text)),
+      }),
+    ),
+    places: absentOr(listOf(text)),
+    entry: absentOr(
+      objectOf({
+        index: count,
+        term: count,
+        checksum: absentOr(checksum),
+        prior: absentOr(checksum),
+      }),
+    ),
+    keys: absentOr(count),
     others: absentOr(
       listOf(objectOf({ history: text, last: count, endMs: count, revision: count })),
     ),

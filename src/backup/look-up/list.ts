@@ -8,6 +8,7 @@ import {
   type StoredBackup,
   visibleDamage,
 } from "../catalog/catalog.ts";
+import { ambiguityIn } from "../choice/choose.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix, parseArtifactKey } from "../object-keys.ts";
 import type { ListJobOptions } from "../options.ts";
@@ -22,7 +23,7 @@ export async function listBackups({ cluster }: ListJobOptions, job: Job): Promis
   return backups.filter(({ kind, isHidden }) => kind !== "deleting" || isHidden).map(listed);
 }
 
-/** One time line for each family of each cluster that has a base among `backups`, or that is asked for. */
+/** One time line for each family of each cluster among `backups`, or that is asked for. Warns if a restore would refuse. */
 export async function listArchives(
   backups: readonly ListedBackup[],
   { cluster }: ListJobOptions,
@@ -31,13 +32,15 @@ export async function listArchives(
   const prefixes = cluster
     ? [clusterPrefix(cluster.namespace, cluster.name)]
     : new Set(
-        backups.filter((it) => it.histories).map(({ key }) => key.slice(0, -baseName(key).length)),
+        backups.filter((it) => it.lineage).map(({ key }) => key.slice(0, -baseName(key).length)),
       );
   const archives: ListedArchive[] = [];
   for (const prefix of prefixes) {
     const catalog = await readArchive({ destination, prefix });
     for (const { key, format } of catalog.newer)
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
+    const problem = ambiguityIn(catalog);
+    if (problem) logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem });
     for (let left = catalog.histories; left.length > 0; ) {
       const { lineage } = left.at(-1) as (typeof left)[number];
       const { histories } = ofFamily({ ...catalog, histories: left }, { lineage });

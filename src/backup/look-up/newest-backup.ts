@@ -1,14 +1,9 @@
-/** Finds the backup that a restore takes if no log is newer. */
+/** Gives the chosen backup, or says why a storage has none. */
 
-import type { ArchiveContents, ChosenState } from "../archive/index.ts";
-import { hasManifest, readCatalog, type StoredBackup, visibleDamage } from "../catalog/catalog.ts";
-import {
-  familyOf,
-  isSafetyBackup,
-  newestFirst,
-  unrelatedClusters,
-  withFamily,
-} from "../catalog/family.ts";
+import { type ArchiveContents, manifestsOf } from "../archive/index.ts";
+import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
+import { withFamily } from "../catalog/family.ts";
+import type { ChosenState } from "../choice/choose.ts";
 import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix } from "../object-keys.ts";
@@ -41,57 +36,23 @@ export function noneOf(
   );
 }
 
-/** Without a quorum, a backup may come from a member that lacks what an earlier backup has. */
-const isBehind = (it: Manifest, other: Manifest): boolean =>
-  it.possiblyStale &&
-  it.cluster.clusterID === other.cluster.clusterID &&
-  it.revision < other.revision;
-
-/** What a look-up in the archive has read and chosen. */
+/** What a look-up has read and chosen. */
 export interface KnownBackups extends Pick<ChosenState, "backup"> {
-  readonly catalog: Pick<ArchiveContents, "backups">;
+  readonly catalog: ArchiveContents;
 }
 
 /**
  * The manifest's `ancestors` are all related lineages. Undefined only if the storage has no object and
- * no hidden version below the cluster's prefix. Rejects with NoVerifiedBackup or AmbiguousSource.
+ * no hidden version below the cluster's prefix. Rejects with NoVerifiedBackup.
  */
-export async function findNewest(
+export const chosenBackup = async (
   choice: BackupChoice,
   job: Job,
-  known?: KnownBackups,
-): Promise<{ readonly manifest: Manifest; readonly newer: number } | undefined> {
-  const prefix = prefixOf(choice);
-  const backups = known?.catalog.backups ?? (await readCatalog(job.destination, prefix));
-  const whole = backups.filter(hasManifest).sort((a, b) => newestFirst(a.manifest, b.manifest));
-  const manifests = whole.map(({ manifest }) => manifest);
-  const wanted = whole.filter(
-    ({ manifest }) => (choice.schedule ?? manifest.schedule) === manifest.schedule,
-  );
-  const lineage = choice.lineage ?? wanted[0]?.manifest.lineage ?? "";
-  const family = familyOf({ lineage }, manifests);
-  const related = wanted.filter(({ manifest }) => family.has(manifest.lineage));
-  if (choice.lineage === undefined && related.length < wanted.length) {
-    throw unrelatedClusters(uriOf(job.destination, prefix), manifests);
-  }
-  const verified = related
-    .filter(
-      (backup) => backup.manifest.verified !== undefined && visibleDamage(backup) === undefined,
-    )
-    .map(({ manifest }) => manifest);
-  const isWanted = (it: Manifest): boolean =>
-    !isSafetyBackup(it) && !verified.some((other) => isBehind(it, other));
-  const chosen = known?.backup ?? verified.find(isWanted) ?? verified[0];
-  if (chosen === undefined) return await assertEmpty(choice, backups, job);
-  const isSkipped = (it: StoredBackup): boolean =>
-    hasManifest(it)
-      ? related.includes(it) &&
-        !verified.includes(it.manifest) &&
-        newestFirst(it.manifest, chosen) < 0
-      : it.key > chosen.key;
-  const manifest = withFamily(chosen, manifests, family);
-  return { manifest, newer: backups.filter(isSkipped).length };
-}
+  { backup, catalog }: KnownBackups,
+): Promise<Manifest | undefined> =>
+  backup
+    ? withFamily(backup, manifestsOf(catalog))
+    : await assertEmpty(choice, catalog.backups, job);
 
 async function assertEmpty(
   choice: BackupChoice,

@@ -4,16 +4,16 @@ import type { ResolvedTarget } from "../archive/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { NewestOptions } from "../options.ts";
 import type { JobReport, Manifest } from "../types.ts";
-import { findNewest, nothingStored } from "./newest-backup.ts";
+import { chosenBackup, nothingStored } from "./newest-backup.ts";
 import { findTarget, reported } from "./target.ts";
 
 export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): Promise<JobReport> {
   const { destination, steps } = job;
   const target = await steps.run("find", () => findTarget(choice, choice.target, job));
-  const { catalog, resolved, warnings } = target;
+  const { catalog, resolved, warnings, remarks } = target;
   const report = (sentences: readonly string[], more: Partial<JobReport>): JobReport => ({
     outcome: "Succeeded",
-    message: [...sentences, ...warnings].filter(Boolean).join(" "),
+    message: [...sentences, ...warnings, ...remarks].filter(Boolean).join(" "),
     ...more,
     ...(warnings.length > 0 && { warning: warnings.join(" ") }),
     seconds: steps.seconds(),
@@ -25,16 +25,14 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
     const uri = uriOf(destination, manifest.key);
     return report(aboutPoint(resolved, manifest, job), { manifest, uri, point: resolved.point });
   }
-  const found = await findNewest(choice, job, target);
-  if (found === undefined) return report([nothingStored(choice, job)], { empty: true });
-  const { manifest, newer } = found;
+  const manifest = await chosenBackup(choice, job, target);
+  if (manifest === undefined) return report([nothingStored(choice, job)], { empty: true });
   job.keys.assertOpens(manifest);
   const uri = uriOf(destination, manifest.key);
-  const sentences = [
-    `The newest verified backup is ${uri}, of revision ${manifest.revision}.`,
-    newer === 0 ? "" : `Newer backups that are not verified: ${newer}.`,
-  ];
-  return report(sentences, { manifest, uri });
+  return report([`The newest verified backup is ${uri}, of revision ${manifest.revision}.`], {
+    manifest,
+    uri,
+  });
 }
 
 export function aboutPoint({ point }: ResolvedTarget, manifest: Manifest, job: Job): string[] {

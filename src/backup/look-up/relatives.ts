@@ -47,7 +47,18 @@ const descendantsIn = (contents: ArchiveContents): Descendant[] => [
 const idsOf = ({ prefix, contents }: Relative): string[] => [
   ...contents.histories.map(({ id }) => id),
   ...manifestsOf(contents).flatMap(({ archive }) => archive?.histories ?? []),
-  ...descendantsIn(contents).map(({ lineage }) => parentIdOf(prefix, lineage)),
+  ...descendantsIn(contents).flatMap((it) => namesOf(prefix, it)),
+];
+
+const namesOf = (prefix: string, { lineage, origin }: Descendant): string[] => [
+  parentIdOf(prefix, lineage),
+  ...(origin?.identity ? [origin.identity.id] : []),
+];
+
+/** Only the IDs show a restore by etcdutl. */
+const parentsOf = ({ origin }: Pick<Descendant, "origin">): string[] => [
+  ...(origin?.parents ?? []),
+  ...(origin?.identity?.parents ?? []),
 ];
 
 /** `also` is about to be stored under the own name. Rejects only if the storage fails. */
@@ -57,15 +68,13 @@ export async function findRelatives(
   also: readonly Descendant[] = [],
 ): Promise<Relatives> {
   const own = [...descendantsIn(contents), ...also];
-  const parents = own.flatMap(({ origin }) => origin?.parents ?? []);
+  const parents = own.flatMap(parentsOf);
   const ids = new Set([...idsOf({ prefix, contents }), ...parents]);
   // Users invent lineages, so the same one under two names links nothing.
   const lineages = new Set(own.map(({ lineage }) => lineage));
   const ancestors = new Set(own.flatMap((it) => it.ancestors ?? []));
   const isLinked = (name: string, it: Descendant & { readonly id?: string }): boolean =>
-    [it.id ?? "", parentIdOf(name, it.lineage), ...(it.origin?.parents ?? [])].some((id) =>
-      ids.has(id),
-    ) ||
+    [it.id ?? "", ...namesOf(name, it), ...parentsOf(it)].some((id) => ids.has(id)) ||
     ancestors.has(it.lineage) ||
     it.ancestors?.some((of) => lineages.has(of)) === true;
   let warning: string | undefined;
@@ -161,9 +170,11 @@ export function offshootsOf(
     if (isOutlived && was?.revision === endOf(newest).revision) return false;
     return growthOf(newest, was, beginMs) === "Grown";
   };
-  const ofNewest = new Set(newest.origin?.parents);
+  const ofNewest = new Set(parentsOf(newest));
   return relatives.flatMap((relative) => {
-    const starts = startsIn(relative, own, newest).filter(({ id }) => !ofNewest.has(id));
+    const starts = startsIn(relative, own, newest).filter(
+      ({ id, origin }) => !ofNewest.has(id) && !ofNewest.has(origin?.identity?.id ?? ""),
+    );
     const last = starts.at(-1);
     if (last === undefined) return [];
     const { histories } = relative.contents;
@@ -207,11 +218,12 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
       beginMs: Date.parse(it.beginTime),
     })),
   ];
-  return all.filter(({ origin, ancestors, sequence }) => {
+  return all.filter((start) => {
+    const { ancestors, sequence } = start;
     // Once the first has expired, the next one stands for the start.
     const isTheirs = (id: string): boolean =>
-      all.some((it) => it.id === id && it.sequence < sequence);
-    const nearest = origin?.parents?.find((id) => ours.has(id) || isTheirs(id));
+      all.some((it) => [it.id, it.origin?.identity?.id].includes(id) && it.sequence < sequence);
+    const nearest = parentsOf(start).find((id) => ours.has(id) || isTheirs(id));
     return nearest === undefined ? ancestors?.includes(lineage) : ours.has(nearest);
   });
 }

@@ -7,7 +7,6 @@ import {
   type ArchiveStore,
   areOneLine,
   byEnd,
-  type ChosenState,
   checkFit,
   dueMsOf,
   endOf,
@@ -16,18 +15,17 @@ import {
   manifestsOf,
   type ResolvedTarget,
   readArchive,
-  resolveTarget,
   takerOf,
   withWindows,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { withFamily } from "../catalog/family.ts";
+import { type ChosenState, choose } from "../choice/choose.ts";
 import { BackupError, isOf } from "../errors.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
-import { findNewest } from "./newest-backup.ts";
 import { findRelatives, offshootsOf, type Relatives } from "./relatives.ts";
 import { awaitSegment, growsAgain, waitFor } from "./waiting.ts";
 
@@ -93,7 +91,7 @@ export async function findTarget(
   // During a wait, the chosen history may have grown, been replaced or expired.
   if (hasGrown || performance.now() - listedAt > staleMs) found = await reread();
   if (target === undefined && choice !== undefined)
-    found = await withoutSuccessor(found, choice, reread, job);
+    found = await withoutSuccessor(found, reread, job);
   return { ...found, resolved: found.resolved && (await fitting(store, found.resolved)) };
 }
 
@@ -104,7 +102,7 @@ function despiteRejections(
   choice: BackupChoice | undefined,
 ): ChosenState {
   try {
-    return resolveTarget(catalog, target, choice);
+    return choose(catalog, target, choice);
   } catch (error) {
     const isPoint =
       (target?.targetTime ?? target?.targetRevision ?? target?.targetIndex) !== undefined;
@@ -114,7 +112,7 @@ function despiteRejections(
       return withWindows({ ...it, segments, rejected: [] });
     });
     try {
-      return resolveTarget({ ...catalog, histories }, target, choice);
+      return choose({ ...catalog, histories }, target, choice);
     } catch {
       throw error;
     }
@@ -124,14 +122,12 @@ function despiteRejections(
 /** Throws AmbiguousSource if a cluster of another name has taken over. */
 async function withoutSuccessor(
   first: FoundTarget,
-  choice: BackupChoice,
   reread: () => Promise<FoundTarget>,
   job: Job,
 ): Promise<FoundTarget> {
   const { store } = first;
-  const newestIn = async (it: FoundTarget) =>
-    it.resolved?.history ?? (await findNewest(choice, job, it))?.manifest;
-  let [found, newest] = [first, await newestIn(first)];
+  const newestIn = (it: FoundTarget) => it.resolved?.history ?? it.backup;
+  let [found, newest] = [first, newestIn(first)];
   if (newest === undefined) return found;
   const relatives = await findRelatives(store, found.catalog);
   const offshoots = () =>
@@ -139,7 +135,7 @@ async function withoutSuccessor(
   const isTakenOver = offshoots().some(({ isSuccessor }) => isSuccessor);
   if (isTakenOver && "id" in newest && (await growsAgain(store, [newest], job))) {
     found = await reread();
-    newest = await newestIn(found);
+    newest = newestIn(found);
   }
   const name = store.prefix.slice(0, -1);
   const takeover = newest && (await takeoverAt(store, newest, found.catalog));

@@ -27,7 +27,7 @@ export async function dryRun(
   const found = isPlain
     ? undefined
     : await job.steps.run("find", () => findTarget(o.source, o.target, job));
-  const { resolved, warnings = [] } = found ?? {};
+  const { resolved, warnings = [], remarks = [] } = found ?? {};
   const base = resolved?.base.manifest;
   if (base !== undefined) {
     if (typeof o.source !== "string") assertChecksum(o, base, job);
@@ -45,6 +45,7 @@ export async function dryRun(
     `A restore would create member ${o.name} (${o.peerUrls.join(",")}) in ${o.dataDir}${bump}.`,
     "Nothing was changed.",
     ...warnings,
+    ...remarks,
   ];
   return {
     outcome: "Succeeded",

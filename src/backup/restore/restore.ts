@@ -71,7 +71,9 @@ export async function restore(
   const sentences = [`Restored ${uri} as member ${o.name}, revision ${revision}${bump}.`, note];
   return {
     outcome: "Succeeded",
-    message: [...sentences, ...(found?.warnings ?? [])].filter(Boolean).join(" "),
+    message: [...sentences, ...(found?.warnings ?? []), ...(found?.remarks ?? [])]
+      .filter(Boolean)
+      .join(" "),
     ...warningField([warning, ...(found?.warnings ?? [])]),
     ...(manifest && { manifest }),
     uri,

@@ -3,7 +3,7 @@
 import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
-import { findNewest, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
+import { chosenBackup, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";
@@ -21,7 +21,7 @@ type Wanted = Pick<RestoreJobOptions, "source" | "sha256">;
 
 const compressionFactor = 4;
 
-/** `known` is the cluster's catalog, if it has been read. Rejects with BackupError. */
+/** Without a key, `known` must be the look-up's result. Rejects with BackupError. */
 export async function findSource(o: Wanted, job: Job, known?: KnownBackups): Promise<FoundSource> {
   const source =
     typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job, known);
@@ -50,8 +50,8 @@ async function newest(
   job: Job,
   known?: KnownBackups,
 ): Promise<FoundSource> {
-  const found = await findNewest(choice, job, known);
-  if (found !== undefined) return described(found.manifest);
+  const found = known && (await chosenBackup(choice, job, known));
+  if (found !== undefined) return described(found);
   const advice = "Nothing was restored; check the storage and --cluster.";
   throw new BackupError("ArtifactMissing", `${nothingStored(choice, job)} ${advice}`);
 }

@@ -10,7 +10,7 @@ import {
 } from "../archive/contents.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
 import { timeOfBase } from "../archive/history-record.ts";
-import { hasManifest, readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
+import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
 import { baseName } from "../object-keys.ts";
@@ -37,21 +37,28 @@ export class Chains {
   readonly #destination: Destination;
   readonly #scope: ChainScope;
   readonly #own: ReadonlySet<string>;
+  readonly #foreign: readonly string[];
   readonly #nowMs: number;
   /** Set at the first reading. Deleting bases must not change the ages between the two steps. */
   #rules: ExpiryRules | undefined;
 
-  /** `own` has the keys of the scope's backups. */
-  constructor(destination: Destination, scope: ChainScope, own: readonly string[], nowMs: number) {
+  /** `own` has the keys of the scope's backups, and `foreign` the histories of other lines. */
+  constructor(
+    destination: Destination,
+    scope: ChainScope,
+    { own, foreign }: Record<"own" | "foreign", readonly string[]>,
+    nowMs: number,
+  ) {
     this.#destination = destination;
     this.#scope = scope;
     this.#own = new Set(own);
+    this.#foreign = foreign;
     this.#nowMs = nowMs;
   }
 
-  async neededBases(backups: readonly StoredBackup[]): Promise<ReadonlySet<string>> {
-    if (!backups.some((it) => hasManifest(it) && it.manifest.archive)) return new Set();
-    const contents = await this.#read(backups);
+  neededBases(all: ArchiveContents): ReadonlySet<string> {
+    if (all.histories.length === 0) return new Set();
+    const contents = this.#narrowed(all);
     return neededBases(contents, this.#rulesFor(contents));
   }
 
@@ -75,7 +82,9 @@ export class Chains {
     isDone: (removal: Promise<void>) => Promise<boolean>,
   ): Promise<void> {
     let budget = deletionsMax;
-    const contents = await this.#read(left);
+    const contents = this.#narrowed(
+      await readArchive({ destination: this.#destination, prefix: this.#scope.prefix }, left),
+    );
     for (const keys of expiredKeys(contents, this.#scope.prefix, this.#rulesFor(contents))) {
       for (const key of keys) {
         if (budget-- <= 0 || !(await isDone(this.#destination.delete(key)))) break;
@@ -83,13 +92,11 @@ export class Chains {
     }
   }
 
-  async #read(backups: readonly StoredBackup[]): Promise<ArchiveContents> {
-    const { prefix, schedule } = this.#scope;
-    const family = ofFamily(
-      await readArchive({ destination: this.#destination, prefix }, backups),
-      this.#scope,
+  #narrowed(all: ArchiveContents): ArchiveContents {
+    const histories = ofFamily(all, this.#scope).histories.filter(
+      ({ id, schedule }) => schedule === this.#scope.schedule && !this.#foreign.includes(id),
     );
-    return { ...family, histories: family.histories.filter((it) => it.schedule === schedule) };
+    return { ...all, histories };
   }
 }
 

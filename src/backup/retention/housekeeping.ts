@@ -6,6 +6,7 @@ import type { Job } from "../job.ts";
 import { clusterPrefix } from "../object-keys.ts";
 import type { KeepingOptions } from "../options.ts";
 import type { Lock } from "../types.ts";
+import type { OwnMark } from "./own.ts";
 import { type PruneScope, prune } from "./prune.ts";
 
 const prefixOf = ({ cluster }: KeepingOptions): string =>
@@ -42,11 +43,11 @@ export async function sweep(o: KeepingOptions, { destination, logger, steps }: J
   }
 }
 
-/** Always keeps `present`. Returns whether it deleted anything, and adds what it did to the job's report. */
-export async function retention(o: KeepingOptions, job: Job, present?: string): Promise<boolean> {
+/** Returns whether it deleted anything, and adds what it did to the job's report. */
+export async function retention(o: KeepingOptions, job: Job, mark: OwnMark = {}): Promise<boolean> {
   const { schedule, retention: rules = {}, windowMs } = o;
   if (windowMs === undefined && (schedule === undefined || o.retention === undefined)) return false;
-  const scope = { ...scopeOf(o, schedule), present };
+  const scope = { ...scopeOf(o, schedule), ...mark };
   const report = await job.steps.run("prune", () =>
     prune(job.destination, scope, rules, job.nowMs()),
   );

@@ -1,5 +1,6 @@
 /** Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention). */
 
+import { type ArchiveContents, noContents, readArchive } from "../archive/index.ts";
 import {
   hasManifest,
   isVerifying,
@@ -18,14 +19,12 @@ import type { RetentionRules } from "../options.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";
 import { type ChainScope, Chains, isOwnedBy } from "./chains.ts";
+import { type OwnMark, ownStates } from "./own.ts";
 import { remove } from "./remove.ts";
 import { retain } from "./retention.ts";
 
 /** Which artifacts a schedule's retention is about. */
-export interface PruneScope extends ChainScope {
-  /** This run's key. It is always kept, even if clocks disagree. */
-  readonly present?: string | undefined;
-}
+export interface PruneScope extends ChainScope, OwnMark {}
 
 export interface PruneReport {
   /** The number of deleted artifacts. */
@@ -62,7 +61,7 @@ const clocksDiffer = (aheadMs: number): string =>
 
 /**
  * Deletes artifacts that no rule keeps. An artifact qualifies only if its manifest names this schedule
- * and a related lineage, its size matches, its lock has ended, and no run is verifying it. Also cleans
+ * and a related lineage, it is of the own line or a replaced one, its size matches, its lock has ended, and no run is verifying it. Also cleans
  * up after related runs that died while storing or deleting, and expires the archived log.
  * Storage errors are reported, not thrown,
  * because they do not affect the new backup.
@@ -88,10 +87,15 @@ export async function prune(
     }
   };
   try {
-    const { all, ours, unfinished, others } = await survey(destination, scope, nowMs);
-    counts.untouched = others.length;
+    const { all, labelled, unfinished, others } = await survey(destination, scope, nowMs);
+    const contents = await contentsOf(destination, scope, all);
+    const states = ownStates(contents, scope, nowMs);
+    const ours = labelled.filter(({ manifest }) => states.has(manifest));
+    counts.untouched = others.length + labelled.length - ours.length;
     counts.kept = ours.length;
     problem = others.map(problemOf).find(Boolean);
+    // Log without a base restores nothing, whoever has written it.
+    const foreign = contents.histories.filter((it) => !states.has(it) && it.bases.length > 0);
     const manifests = ours.map(({ manifest }) => manifest);
     const aheadMs = leadOverStorageMs(ours.find(({ key }) => key === scope.present));
     const presentMs = nowMs - aheadMs;
@@ -99,10 +103,10 @@ export async function prune(
     const chains = new Chains(
       destination,
       scope,
-      manifests.map(({ key }) => key),
+      { own: manifests.map(({ key }) => key), foreign: foreign.map(({ id }) => id) },
       presentMs,
     );
-    const needed = await chains.neededBases(all);
+    const needed = chains.neededBases(contents);
     const dropped = droppedOf(ours, scope, rules, presentMs).filter(({ key }) => !needed.has(key));
     const deleted = new Set<string>();
     const doomed = dropped.filter((it) => it.key !== scope.present && !activeLock(it, nowMs));
@@ -136,6 +140,16 @@ export async function prune(
   return { ...counts, ...(cleared > 0 && { cleared }), ...(problem !== undefined && { problem }) };
 }
 
+/** Lists the archive only if a backup or the run belongs to it. */
+const contentsOf = (
+  destination: Destination,
+  { prefix, history }: PruneScope,
+  backups: readonly StoredBackup[],
+): Promise<ArchiveContents> | ArchiveContents =>
+  history !== undefined || backups.some((it) => hasManifest(it) && it.manifest.archive)
+    ? readArchive({ destination, prefix }, backups)
+    : { ...noContents, backups };
+
 /** The manifests of the backups that no verification has found damaged. */
 export const intactOf = (backups: readonly WholeBackup[]): Manifest[] =>
   backups.filter(({ failure }) => failure === undefined).map(({ manifest }) => manifest);
@@ -168,8 +182,8 @@ function droppedOf(
 
 interface Survey {
   readonly all: readonly StoredBackup[];
-  /** The backups of the scope whose artifact has the right size. A verification may have failed them. */
-  readonly ours: WholeBackup[];
+  /** The backups with the scope's schedule and family whose artifact has the right size. A verification may have failed them. */
+  readonly labelled: WholeBackup[];
   /** What dead runs of related lineages left. */
   readonly unfinished: StoredBackup[];
   readonly others: { readonly backup: StoredBackup; readonly isOfScope: boolean }[];
@@ -187,7 +201,7 @@ export async function survey(
   const manifests = backups.filter(hasManifest).map(({ manifest }) => manifest);
   const family = familyOf(scope, manifests);
   const forks = forksIn(manifests);
-  const found: Survey = { all: backups, ours: [], unfinished: [], others: [] };
+  const found: Survey = { all: backups, labelled: [], unfinished: [], others: [] };
   for (const backup of backups) {
     if (hasManifest(backup)) {
       const { lineage } = backup.manifest;
@@ -195,7 +209,7 @@ export async function survey(
       const isOfScope = family.has(lineage) && isOwned && !backup.isForeign;
       // Without the backup that shows a fork, the two clusters would prune each other again.
       if (forks.get(lineage) === backup.manifest) found.others.push({ backup, isOfScope: false });
-      else if (isOfScope && visibleDamage(backup) === undefined) found.ours.push(backup);
+      else if (isOfScope && visibleDamage(backup) === undefined) found.labelled.push(backup);
       else found.others.push({ backup, isOfScope });
       continue;
     }

@@ -1,6 +1,7 @@
 /** `quoin backup copy`: brings a second storage up to date with a schedule's backups. */
 
 import { messageOf } from "../../lib/caught.ts";
+import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
   isVerifying,
@@ -18,6 +19,7 @@ import { noneOf } from "../look-up/newest-backup.ts";
 import type { CopyOptions } from "../options.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, scopeOf, sweep } from "../retention/housekeeping.ts";
+import { ownStates } from "../retention/own.ts";
 import { intactOf, survey } from "../retention/prune.ts";
 import { retain } from "../retention/retention.ts";
 import type { JobReport, Manifest } from "../types.ts";
@@ -30,7 +32,7 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   const nowMs = from.nowMs();
   const scope = scopeOf(o, o.schedule);
   const first = await survey(from.destination, scope, nowMs);
-  const found = [...finalAndSafety(first.all, scope), ...first.ours];
+  const found = [...finalAndSafety(first.all, scope), ...first.labelled];
   if (found.length === 0) throw noneOf(o, first.all, from);
   const sources = found
     .filter((it) => it.failure === undefined)
@@ -39,21 +41,27 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     .filter(({ archive }) => archive?.extra === undefined)
     .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
   const surveyCopies = () =>
-    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], ours: [] }));
+    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], labelled: [] }));
   const before = await surveyCopies();
   await assertDistinct(found, before.all, from, to);
   const isChecked = await passOnResults(
     found,
-    [...finalAndSafety(before.all, scope), ...before.ours],
+    [...finalAndSafety(before.all, scope), ...before.labelled],
     to,
   );
   await sweep(o, to);
-  const { all, ours } = isChecked ? await surveyCopies() : before;
+  const { all, labelled } = isChecked ? await surveyCopies() : before;
   const there = new Map(all.map((it) => [it.key, it]));
   const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
   // Retention would delete the others at once, and the next run would copy them again.
-  const scheduled = [...intactOf(ours), ...missing.filter((it) => !isFinalOrSafety(it))];
-  const { dropped } = retain(scheduled, o.retention ?? {}, nowMs);
+  const scheduled = [...intactOf(labelled), ...missing.filter((it) => !isFinalOrSafety(it))];
+  const backups = [...all, ...first.all.filter(({ key }) => there.get(key)?.kind !== "manifest")];
+  const own = ownStates({ ...noContents, backups }, scope, nowMs);
+  const { dropped } = retain(
+    scheduled.filter((it) => own.has(it)),
+    o.retention ?? {},
+    nowMs,
+  );
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
   for (const manifest of missing.filter((it) => !dropped.includes(it)).sort(newestFirst)) {

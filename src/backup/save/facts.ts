@@ -16,7 +16,7 @@ export async function readFacts(
   job: Job,
   machine: Machine,
   scratchDir: string,
-): Promise<RevisionFacts> {
+): Promise<RevisionFacts & { readonly keys: number }> {
   await machine.disk.mkdir(scratchDir);
   const room = stored.snapshotBytes + 2 ** 20;
   await assertSpace(scratchDir, room, "Reading the revision of a snapshot of a real etcd");

@@ -2,7 +2,6 @@
 
 import { snapshotPast, snapshotPosition } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
-import { messageOf } from "../../lib/caught.ts";
 import {
   type ArchiveContents,
   endOf,
@@ -10,43 +9,25 @@ import {
   manifestsOf,
   newOrigin,
   noContents,
-  readArchive,
   toleranceMs,
 } from "../archive/index.ts";
 import { newestFirst } from "../catalog/family.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { hasOtherLog, probe } from "../cluster/log.ts";
-import { BackupError } from "../errors.ts";
+import type { Identified } from "../identity/find.ts";
 import type { Job } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { SaveOptions } from "../options.ts";
-import type { Manifest, SeenEnd } from "../types.ts";
-
-/** Call it before the snapshot begins. Undefined if the storage cannot be listed, which prevents no backup. */
-export async function contentsBefore(
-  o: SaveOptions,
-  job: Job,
-): Promise<ArchiveContents | undefined> {
-  try {
-    return await readArchive(storeOf(o, job));
-  } catch (error) {
-    if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
-    // A volume has no folder until the first write.
-    if (error.code === "BucketMissing") return noContents;
-    const problem = messageOf(error);
-    job.logger.warn("cannot list the earlier backups; only its time will order this one", {
-      problem,
-    });
-    return undefined;
-  }
-}
+import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
 
 export interface TakenSnapshot {
   readonly client: Client;
   readonly member: ChosenMember;
   readonly trailers: ReadonlyMap<string, string>;
   readonly startMs: number;
+  /** Undefined if the storage cannot be listed. */
   readonly before: ArchiveContents | undefined;
+  readonly identified: Identified["origin"];
 }
 
 /** Any backup of a cluster whose log is archived is a base, unless its member has another log. */
@@ -54,7 +35,7 @@ export async function placeOf(
   taken: TakenSnapshot,
   o: SaveOptions,
   job: Job,
-): Promise<Pick<Manifest, "archive" | "origin">> {
+): Promise<Pick<Manifest, "archive"> & { readonly origin: BackupOrigin }> {
   const { member, trailers, startMs, before } = taken;
   const position = snapshotPosition(trailers);
   const held = position?.histories ?? [];
@@ -75,14 +56,19 @@ export async function placeOf(
   const seenBaseIndex = all
     .flatMap(({ id, bases }) => (histories.includes(id) ? bases : []))
     .reduce((most, { index }) => Math.max(most, index), 0);
-  const origin = before && {
-    origin: {
-      ...newOrigin("backup", before, startMs, { parents, others }),
-      firstMs: firstBackupMs(before, member, o) ?? startMs,
-      ...(histories.length > 0 && { seenBaseIndex }),
-    },
+  const { others: _, ...unlisted } = newOrigin("backup", noContents, startMs, { parents, others });
+  const listed = before && {
+    ...newOrigin("backup", before, startMs, { parents, others }),
+    firstMs: firstBackupMs(before, member, o) ?? startMs,
+    ...(histories.length > 0 && { seenBaseIndex }),
   };
-  if (position === undefined || (histories.length === 0 && !o.extra)) return { ...origin };
+  const keys = Number(trailers.get("quoin-keys"));
+  const counted = Number.isSafeInteger(keys) && { keys };
+  const known = { ...(listed ?? unlisted), ...taken.identified, ...counted };
+  if (position === undefined) return { origin: known };
+  const { histories: _h, timeMs: _t, ...entry } = position;
+  const origin = { ...known, entry };
+  if (histories.length === 0 && !o.extra) return { origin };
   const timeMs = position.timeMs && position.timeMs + (await clockErrorMs(taken, o, job));
   const archive = {
     ...position,
@@ -90,7 +76,7 @@ export async function placeOf(
     ...(timeMs && { timeMs }),
     ...(o.extra && { extra: o.extra }),
   };
-  return { archive, ...origin };
+  return { archive, origin };
 }
 
 function firstBackupMs(

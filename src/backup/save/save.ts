@@ -2,16 +2,19 @@
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/sizes.ts";
-import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
+import { type ArchiveContents, takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
 import { writeClaim } from "../catalog/records.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
+import { identify } from "../identity/find.ts";
+import { contentsBefore } from "../identity/listing.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
 import { artifactKey, recordKey } from "../object-keys.ts";
 import type { SaveOptions } from "../options.ts";
+import { warningField } from "../report.ts";
 import type { Machine } from "../restore/machine.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
@@ -20,15 +23,16 @@ import { proveLog } from "../verify/proof.ts";
 import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
 import { assertNotNewlyMixed } from "./mixed-keys.ts";
-import { contentsBefore, placeOf, type TakenSnapshot } from "./origin.ts";
+import { placeOf, type TakenSnapshot } from "./origin.ts";
+import { outlookOf } from "./outlook.ts";
 import { publish, takeBack } from "./publish.ts";
 
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
-export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<JobReport> {
+export async function save(given: SaveOptions, job: Job, machine: Machine): Promise<JobReport> {
   const { destination, steps } = job;
   job.keys.assertMatching();
-  await sweep(o, job);
-  const stored = await steps.run("upload", () => upload(o, job, machine));
+  await sweep(given, job);
+  const { o, stored, before } = await steps.run("upload", () => upload(given, job, machine));
   const uri = uriOf(destination, stored.key);
   job.stored = { manifest: stored, uri };
   const trial =
@@ -37,7 +41,8 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   // Before retention, which may delete the base that the proof begins with.
   const isProven = o.verify === "Restore" && manifest.archive !== undefined;
   const proof = isProven ? ` ${await proveLog(o, manifest, job, machine)}` : "";
-  await retention(o, job, manifest.key);
+  await retention(o, job, { present: manifest.key });
+  const { warning, remark } = before ? outlookOf(before, manifest) : {};
   const { pruned } = job;
   const kind = manifest.verified?.kind;
   return {
@@ -47,7 +52,11 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
       `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +
-      job.keys.firstWarnings.map((it) => ` ${it}`).join(""),
+      [...job.keys.firstWarnings, warning ?? remark ?? []]
+        .flat()
+        .map((it) => ` ${it}`)
+        .join(""),
+    ...warningField([warning]),
     manifest,
     uri,
     ...(pruned === undefined ? {} : { pruned }),
@@ -55,11 +64,20 @@ export async function save(o: SaveOptions, job: Job, machine: Machine): Promise<
   };
 }
 
-async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manifest> {
+interface Upload {
+  /** With the defaults that depend on the cluster. */
+  readonly o: SaveOptions;
+  readonly stored: Manifest;
+  readonly before: ArchiveContents | undefined;
+}
+
+async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<Upload> {
+  let o = given;
+  let line: string | undefined;
   // Prune early only for a full storage, and only once. Other failures delete nothing.
   const makeRoom = async (error: unknown): Promise<boolean> => {
     if (!isFull(error)) return false;
-    if (job.pruned !== undefined || !(await retention(o, job))) {
+    if (job.pruned !== undefined || !line || !(await retention(o, job, { line }))) {
       throw stillFull(error as BackupError, job.pruned);
     }
     job.logger.warn("the storage was full; retention freed space, trying again", job.pruned);
@@ -67,13 +85,20 @@ async function upload(o: SaveOptions, job: Job, machine: Machine): Promise<Manif
   };
   let before = await contentsBefore(o, job);
   const listedMs = performance.now();
-  assertNotNewlyMixed(o, job, before);
-  const attempt = async (client: Client, member: ChosenMember): Promise<Manifest> => {
+  const attempt = async (client: Client, member: ChosenMember): Promise<Upload> => {
     await assertNotHandedOver(o, job, member);
+    const asked = { ...job, client, member, store: storeOf(o, job) };
+    const { labels, origin: identified } = await identify(given, before, asked);
+    [o, line] = [{ ...given, ...labels }, identified.line?.id];
+    assertNotNewlyMixed(o, job, before);
     // What was archived while the Job waited would otherwise look as if it came after this backup.
     if (performance.now() - listedMs > toleranceMs)
       before = (await contentsBefore(o, job)) ?? before;
-    return await store(o, job, { client, member, before }, machine);
+    return {
+      o,
+      before,
+      stored: await store(o, job, { client, member, before, identified }, machine),
+    };
   };
   return await withMember(o, job, attempt, makeRoom);
 }
@@ -99,7 +124,7 @@ function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError
 async function store(
   o: SaveOptions,
   job: Job,
-  source: Pick<TakenSnapshot, "client" | "member" | "before">,
+  source: Omit<TakenSnapshot, "trailers" | "startMs">,
   machine: Machine,
 ): Promise<Manifest> {
   const { client, member } = source;
@@ -137,6 +162,7 @@ async function store(
     } as const;
     const facts = factsOf(snapshot.trailers());
     checkFacts(facts, member);
+    checkId(snapshot.trailers(), source);
     const place = await placeOf({ ...source, trailers: snapshot.trailers(), startMs }, o, job);
     throwIfInterrupted(signal);
     const known = facts && { manifest: { ...described, ...facts, ...place } };
@@ -144,7 +170,8 @@ async function store(
     await writeClaim(destination, claim, job.nowMs());
     await writer.commit();
     if (known !== undefined) return known.manifest;
-    return { ...described, ...place, ...(await readFacts(described, job, machine, o.scratchDir)) };
+    const { keys: count, ...read } = await readFacts(described, job, machine, o.scratchDir);
+    return { ...described, ...place, ...read, origin: { ...place.origin, keys: count } };
   } catch (error) {
     await writer.abort();
     // An existing key belongs to another program, so only the claim goes.
@@ -191,6 +218,15 @@ function factsOf(trailers: ReadonlyMap<string, string>): RevisionFacts | undefin
     hashKV: number("quoin-hash-kv"),
   };
   return Object.values(facts).every((fact) => Number.isSafeInteger(fact)) ? facts : undefined;
+}
+
+function checkId(
+  trailers: TakenSnapshot["trailers"],
+  { identified, member }: Pick<TakenSnapshot, "identified" | "member">,
+): void {
+  if (trailers.get("quoin-id") === identified.identity?.id) return;
+  const text = `${member.endpoint} got other data while the backup began. Nothing was stored; the next run tries again.`;
+  throw new BackupError("SnapshotFailed", text, true);
 }
 
 function checkFacts(facts: RevisionFacts | undefined, member: ChosenMember): void {

@@ -16,7 +16,8 @@ import {
   shareBase,
 } from "../archive/index.ts";
 import { sequenceOf } from "../catalog/family.ts";
-import type { Manifest } from "../types.ts";
+import { overlap } from "../choice/lines.ts";
+import type { DataIdentity, Manifest } from "../types.ts";
 
 /** What a standby has, or had before it found that wrong. */
 export interface FollowedLog {
@@ -76,6 +77,13 @@ function isRelated(
 ): boolean {
   const { manifest } = followed;
   const own = all.find(({ id }) => id === followed.history);
+  const [theirs, ours] = [history.origin?.identity, manifest.origin?.identity];
+  if (theirs && ours) {
+    const idsOf = ({ id, parents = [] }: DataIdentity): string[] => [id, ...parents];
+    if (overlap(idsOf(theirs), idsOf(ours))) return true;
+    // It began empty.
+    if (!theirs.isLate && theirs.parentRevision === undefined) return false;
+  }
   if (history.record === undefined && history.origin === undefined) {
     // The record is lost, and the first base names no parents. Without other proof, it is a stranger.
     const origin = history.bases.find((it) => it.manifest.origin)?.manifest.origin;

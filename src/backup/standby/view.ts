@@ -11,17 +11,16 @@ import {
   historyIds,
   isLater,
   linesOf,
-  manifestsOf,
   noContents,
   Promises,
   pollSegments,
   readArchive,
-  resolveTarget,
   type Segment,
   standingOf,
 } from "../archive/index.ts";
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
-import { familyOf } from "../catalog/family.ts";
+import { choose } from "../choice/choose.ts";
+import { labelledBy, linesIn } from "../choice/lines.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { archivePrefix, hasArtifactName, parseRecordKey } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
@@ -33,7 +32,7 @@ const roundsMax = { amiss: 32, calm: 360 };
 export class ArchiveView {
   readonly store: ArchiveStore;
   readonly #choice: BackupChoice;
-  /** The followed lineage. Once it is set, other families are ignored. */
+  /** The followed lineage. Only backups of its family can have writes that the standby lacks. */
   lineage: string | undefined;
   catalog: ArchiveContents = noContents;
   readonly #promises = new Promises();
@@ -50,15 +49,11 @@ export class ArchiveView {
 
   /** In the order in which they began. */
   get histories(): readonly ArchivedHistory[] {
-    const { schedule } = this.#choice;
+    const { schedule, lineage } = this.#choice;
     const own = this.catalog.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
-    if (this.lineage === undefined) return own;
-    const manifests = manifestsOf(this.catalog);
-    const family = familyOf({ lineage: this.lineage }, manifests);
-    // A cluster that was created again archives before its first backup links it to the family.
-    const isHeir = ({ lineage, ancestors = [] }: ArchivedHistory): boolean =>
-      ancestors.some((it) => family.has(it)) && !manifests.some((it) => it.lineage === lineage);
-    return own.filter((it) => family.has(it.lineage) || isHeir(it));
+    if (lineage === undefined) return own;
+    const lines = labelledBy({ lineage }, linesIn(this.catalog));
+    return own.filter((it) => lines.some(({ histories }) => histories.includes(it)));
   }
 
   /** Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
@@ -153,13 +148,14 @@ export class ArchiveView {
 
   /** The history that a standby without data begins with. Throws AmbiguousSource if there are several. */
   newest(): ArchivedHistory | undefined {
+    let among = this.histories;
     try {
-      resolveTarget(this.catalog, {}, { ...this.#choice, lineage: this.lineage });
+      ({ among } = choose(this.catalog, {}, this.#choice));
     } catch (error) {
       // The state before a hole is better than none.
       if (!isOf(error, ["TargetUnavailable"])) throw error;
     }
-    return linesOf(headsOf(this.histories)).at(-1);
+    return linesOf(headsOf(among)).at(-1);
   }
 
   /** Sentences about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
@@ -171,8 +167,7 @@ export class ArchiveView {
     const histories = this.histories.filter((it) => !strangers.includes(it));
     const own = histories.find(({ id }) => id === history);
     if (own === undefined) return [];
-    const manifests = manifestsOf(catalog);
-    const family = familyOf({ lineage }, manifests);
+    const manifests = labelledBy({ lineage }, linesIn(catalog)).flatMap(({ backups }) => backups);
     const isOfStranger = ({ archive }: Manifest): boolean =>
       strangers.some(({ id }) => archive?.histories.includes(id));
     // A lower revision is newer only after a restore.
@@ -181,7 +176,7 @@ export class ArchiveView {
         ? it.revision > revision
         : it.revision !== revision;
     const later = manifests
-      .filter((it) => family.has(it.lineage) && !isOfStranger(it) && hasNews(it))
+      .filter((it) => !isOfStranger(it) && hasNews(it))
       .findLast((it) => standingOf(it, own, histories) === "Later");
     if (later !== undefined) {
       throw new BackupError(
@@ -194,8 +189,7 @@ export class ArchiveView {
       const backups = catalog.backups.filter(
         (it) => it.kind !== "manifest" || !isOfStranger(it.manifest),
       );
-      return resolveTarget({ ...catalog, histories, backups }, {}, { ...this.#choice, lineage })
-        .warnings;
+      return choose({ ...catalog, histories, backups }, {}, { ...this.#choice, lineage }).warnings;
     } catch (error) {
       // The standby's course deals with other histories, and a rival's backup takes nothing from its source.
       if (isOf(error, ["AmbiguousSource"]))

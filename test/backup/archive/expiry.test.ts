@@ -11,7 +11,7 @@ import {
 import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
 import { listArchives, listBackups } from "../../../src/backup/look-up/list.ts";
 import { formatListing } from "../../../src/backup/look-up/list-result.ts";
-import { findNewest } from "../../../src/backup/look-up/newest-backup.ts";
+import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { lossWithout } from "../../../src/backup/retention/chains.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { copy } from "../../../src/backup/save/copy.ts";
@@ -210,7 +210,7 @@ test("a lock ends the expiry of its history without a hole", async () => {
 test("an archive without any backup is no proof of emptiness", async () => {
   const { memory } = await begun();
   await assert.rejects(
-    findNewest({ cluster }, jobOn(memory)),
+    runNewest({ cluster }, jobOn(memory)),
     /has shop\/orders\/archive\/histories/,
   );
 });

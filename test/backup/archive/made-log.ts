@@ -10,12 +10,12 @@ import {
   newHistoryId,
   readArchive,
   readBatches,
-  resolveTarget,
   type Segment,
   startOfHistory,
   writeSegment,
 } from "../../../src/backup/archive/index.ts";
 import type { ArchiveTarget } from "../../../src/backup/archive-types.ts";
+import { choose } from "../../../src/backup/choice/choose.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import type { Destination, Lock, Manifest } from "../../../src/backup/types.ts";
 import { entryChecksum, packEntries, quoinpb, unpackEntries } from "../../../src/proto/index.ts";
@@ -139,7 +139,7 @@ export class MadeArchiver {
 
 /** Reads what a restore would replay, checks every entry, and returns the index that it reaches. */
 export async function reach(store: ArchiveStore, target: ArchiveTarget = {}): Promise<number> {
-  const found = resolveTarget(await readArchive(store), target).resolved;
+  const found = choose(await readArchive(store), target).resolved;
   assert.ok(found, "the archive has the newest state");
   const { history, base, throughIndex, point } = found;
   let { index } = base;

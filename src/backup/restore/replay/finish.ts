@@ -73,6 +73,8 @@ export interface ReplayedData extends KnownRevisions {
   readonly reached: ReachedPoint;
   /** Sentences for the report's message and its warning. */
   readonly notes: readonly string[];
+  /** Sentences for the message alone. */
+  readonly remarks?: readonly string[];
   /** A standby is promoted either by this handover, or at the risk of losing writes. */
   readonly promotion?: HandoverResult | "Unplanned";
 }
@@ -113,6 +115,7 @@ export async function finishMember(
       ? ""
       : `The next writes happened at unknown times between ${uncertain.from} and ${uncertain.to}, and are left out.`,
     ...notes,
+    ...(data.remarks ?? []),
     `The base was ${uri}, in history ${reached.history}.`,
   ];
   return {

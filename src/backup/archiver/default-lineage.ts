@@ -1,11 +1,14 @@
 /** Runs an archiver that was given no lineage. */
 
+import { withMember } from "../cluster/snapshot.ts";
 import { BackupError } from "../errors.ts";
+import { type Identified, identify } from "../identity/find.ts";
+import { contentsBefore } from "../identity/listing.ts";
 import { backOff } from "../interruption.ts";
 import type { Job } from "../job.ts";
+import { storeOf } from "../look-up/target.ts";
 import type { ArchiveOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
-import { type FoundLineage, findLineage } from "./find.ts";
 
 const retryMs = 5000;
 
@@ -16,7 +19,7 @@ export async function archiveWithDefaultLineage(
   archive: (o: ArchiveOptions, job: Job) => Promise<JobReport>,
 ): Promise<JobReport> {
   for (;;) {
-    const { clusterId: _, ...own } = await awaitLineage(o, job);
+    const own = await awaitLineage(o, job);
     job.logger.info("found the cluster's lineage", own);
     const replaced = new AbortController();
     const signal = AbortSignal.any([job.signal, replaced.signal]);
@@ -30,7 +33,17 @@ export async function archiveWithDefaultLineage(
   }
 }
 
-async function awaitLineage(o: ArchiveOptions, job: Job): Promise<FoundLineage> {
+async function findLineage(o: ArchiveOptions, job: Job): Promise<Identified["labels"]> {
+  const contents = await contentsBefore(o, job);
+  const asked = { ...job, store: storeOf(o, job) };
+  return (
+    await withMember(o, job, (client, member) =>
+      identify(o, contents, { ...asked, client, member }),
+    )
+  ).labels;
+}
+
+async function awaitLineage(o: ArchiveOptions, job: Job): Promise<Identified["labels"]> {
   for (;;) {
     try {
       return await findLineage(o, job);

@@ -1,0 +1,213 @@
+/** Asks a running cluster who it is, and compares it with the storage. */
+
+import { hostname } from "node:os";
+import { quoinpb } from "../../client/archive/index.ts";
+import { type Client, RpcError } from "../../client/index.ts";
+import { messageOf } from "../../lib/caught.ts";
+import {
+  type ArchiveContents,
+  type ArchiveStore,
+  endOf,
+  lastTakeovers,
+  nextSequence,
+  promotionMark,
+} from "../archive/index.ts";
+import type { Descent } from "../catalog/family.ts";
+import { type Line, linesIn, unique } from "../choice/lines.ts";
+import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
+import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
+import { BackupError } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { compareHashes, type Evidence } from "../older/hashes.ts";
+import { clusterIdOf } from "../older/labels.ts";
+import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
+import type { BackupOrigin, DataIdentity } from "../types.ts";
+import {
+  candidatesOf,
+  continuedLine,
+  hasItsId,
+  isAtItsPlace,
+  isHeld,
+  newLine,
+  type OwnLine,
+  parentOf,
+  type RunningCluster,
+  recordOf,
+} from "./line.ts";
+import { placesOf, suffixOf } from "./places.ts";
+
+export interface AskedCluster extends Pick<Job, "signal" | "nowMs"> {
+  readonly client: Client;
+  readonly member: Pick<ChosenMember, "endpoint" | "clusterId" | "revision" | "possiblyStale">;
+  readonly store: ArchiveStore;
+}
+
+export interface Identified {
+  /** They replace the command's own, where it has defaults. */
+  readonly labels: Descent & { readonly schedule?: string };
+  readonly origin: Pick<BackupOrigin, "identity" | "line" | "places">;
+}
+
+type Options = SaveOptions | ArchiveOptions;
+
+/** A manifest must fit into a Job's report. */
+const parentsMax = 6;
+
+/** `contents` is undefined if the storage cannot be listed. Rejects with BackupError. */
+export async function identify(
+  o: Options,
+  contents: ArchiveContents | undefined,
+  asked: AskedCluster,
+): Promise<Identified> {
+  try {
+    const own = await describe(o, asked);
+    const { identity, places } = own;
+    const parents = identity?.parents && { parents: identity.parents.slice(0, parentsMax) };
+    const origin = { places, ...(identity && { identity: { ...identity, ...parents } }) };
+    if (contents === undefined) return { labels: { lineage: o.lineage }, origin };
+    const { line, lineage, ancestors: found = [] } = await lineOf(own, contents, asked);
+    const ancestors = unique([...(o.ancestors ?? []), ...found]);
+    const schedule = o.schedule ?? (own.given ? undefined : scheduleOf(o, lineage));
+    return {
+      labels: {
+        lineage,
+        ...(ancestors.length > 0 && { ancestors }),
+        ...(schedule && { schedule }),
+      },
+      origin: { ...origin, line },
+    };
+  } catch (error) {
+    if (!(error instanceof RpcError)) throw error;
+    const text = `${asked.member.endpoint} did not say which cluster it is (${messageOf(error)}). Nothing was stored.`;
+    throw new BackupError("ClusterUnreachable", text, true);
+  }
+}
+
+/** An archiver has its own, so that a save's rules spare its bases. */
+function scheduleOf(o: Options, lineage: string): string | undefined {
+  const name = lineage.toLowerCase().replace(/[^a-z0-9.]/g, "-");
+  if (o.kind === "archive") return `${o.cluster.namespace}/archive-${name}`;
+  return o.retention && `${o.cluster.namespace}/${name}`;
+}
+
+async function describe(
+  { lineage, ancestors }: Options,
+  { client, member: { endpoint, clusterId }, store, signal }: AskedCluster,
+): Promise<RunningCluster> {
+  const [answer, { members }] = await Promise.all([
+    probe(client, endpoint).catch((error: unknown) => {
+      if (!(error instanceof RpcError && error.code === "Unimplemented")) throw error;
+    }),
+    client.cluster.memberList({ linearizable: false, endpoint, signal, timeoutMs: askTimeoutMs }),
+  ]);
+  const { held, past, identity } = answer?.ancestry ?? quoinpb.newAncestry({});
+  const clusterID = clusterId.toString(16);
+  return {
+    ...{ prefix: store.prefix, clusterID, held, past, identity: identityOf(identity) },
+    places: placesOf(members, client.endpoints, hostname()),
+    given: lineage === unknownLineage ? undefined : { lineage, ...(ancestors && { ancestors }) },
+    stem: clusterID + suffixOf(members, endpoint, hostname()),
+  };
+}
+
+function identityOf(record: quoinpb.Identity | undefined): DataIdentity | undefined {
+  if (!record?.id) return undefined;
+  const { id, parents, parentRevision, isLate } = record;
+  return {
+    id,
+    ...(parents.length > 0 && { parents }),
+    ...(parentRevision > 0 && { parentRevision }),
+    ...(isLate && { isLate }),
+  };
+}
+
+async function lineOf(
+  own: RunningCluster,
+  contents: ArchiveContents,
+  asked: AskedCluster,
+): Promise<OwnLine> {
+  const lines = linesIn(contents);
+  const continued = await continuedLine(own, lines, (it) => compare(own, it, asked));
+  if (continued !== undefined) return recordOf(own, continued, lines);
+  const [likeliest] = candidatesOf(own, lines);
+  // A member without a quorum may only lag.
+  if (asked.member.possiblyStale && likeliest !== undefined) {
+    if (own.given || hasItsId(own, likeliest)) return recordOf(own, likeliest, lines);
+    throw new BackupError(
+      "ClusterUnreachable",
+      `${asked.member.endpoint} has no quorum and lacks data that the storage has of its cluster's ID, so it lags or is ` +
+        "of another cluster. Nothing was stored; to store its data, set --lineage to a new name.",
+    );
+  }
+  const parent = parentOf(own, lines) ?? (await parentByHash(own, lines, asked));
+  const since = nextSequence(contents, asked.nowMs());
+  const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked.store));
+  return newLine(own, lines, { since, parent, isHandedOver });
+}
+
+async function compare(own: RunningCluster, line: Line, asked: AskedCluster): Promise<Evidence> {
+  const { client, member, store, signal } = asked;
+  const { endpoint } = member;
+  if (clusterIdOf(line.newest) !== own.clusterID) return "Other";
+  // An older release's line may hold several clusters, and only the last one can go on.
+  const history = line.histories.findLast((it) =>
+    isHeld(own, line) ? own.held.includes(it.id) : it === line.newest || !line.isOlder,
+  );
+  // A copy may have saved into a line whose log this cluster still writes.
+  const last = line.backups.findLast((it) => !it.possiblyStale) ?? line.backups.at(-1);
+  const backup = isHeld(own, line) ? undefined : last;
+  const log = history ?? line.histories.find(({ id }) => backup?.archive?.histories.includes(id));
+  const ofOwn = log?.clusterID === own.clusterID ? log : undefined;
+  if (await lacks(Math.max(backup?.revision ?? 0, ofOwn ? endOf(ofOwn).revision : 0), asked))
+    return "Other";
+  if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
+  if (backup === undefined) return "None";
+  const entry = hasItsId(own, line) && backup.origin?.entry;
+  const has = entry
+    ? await hasEntry(client, endpoint, quoinpb.newPosition(entry), signal)
+    : undefined;
+  if (has !== undefined) return has ? "Same" : "Other";
+  if (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term) return "Other";
+  // A hash reads all data, and etcd applies no writes meanwhile.
+  const isUsual = own.identity ? hasItsId(own, line) : own.given !== undefined;
+  if (isUsual && isAtItsPlace(own, line)) return "None";
+  return await compareHashes(client, endpoint, backup, signal);
+}
+
+/** The storage may have been listed after the member's last answer. */
+async function lacks(revision: number, { client, member, signal }: AskedCluster): Promise<boolean> {
+  if (member.revision >= revision || member.possiblyStale) return member.revision < revision;
+  const options = { endpoint: member.endpoint, timeoutMs: askTimeoutMs, signal };
+  return Number((await readLinearizably(client, options)).header?.revision) < revision;
+}
+
+/** etcd records no parent. Unless its restore has compacted, it still has the hash of the backup. */
+async function parentByHash(
+  own: RunningCluster,
+  lines: readonly Line[],
+  { client, member, signal }: AskedCluster,
+): Promise<Line | undefined> {
+  if (own.identity !== undefined) return undefined;
+  const lasts = lines.flatMap(
+    ({ backups }) => backups.findLast(({ revision }) => revision <= member.revision) ?? [],
+  );
+  const restored = lasts.filter((it) => clusterIdOf(it) !== own.clusterID);
+  for (const backup of restored.reverse().slice(0, 3)) {
+    if ((await compareHashes(client, member.endpoint, backup, signal)) === "Same")
+      return lines.find(({ backups }) => backups.includes(backup));
+  }
+  return undefined;
+}
+
+async function hasTakenOver(
+  own: RunningCluster,
+  parent: Line,
+  store: ArchiveStore,
+): Promise<boolean> {
+  if (!parent.histories.some(({ id }) => own.past.includes(id))) return false;
+  return (await lastTakeovers(store)).some(
+    ({ history = "", revision = 0 }) =>
+      own.past.includes(promotionMark(history, revision)) &&
+      parent.histories.some(({ id }) => id === history),
+  );
+}

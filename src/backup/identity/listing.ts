@@ -1,0 +1,31 @@
+/** Reads what a name holds, before a writer adds to it. */
+
+import { type ArchiveContents, noContents, readArchive } from "../archive/index.ts";
+import { BackupError, isRefusedListing } from "../errors.ts";
+import type { Job } from "../job.ts";
+import { storeOf } from "../look-up/target.ts";
+import { type KeepingOptions, unknownLineage } from "../options.ts";
+
+/** Undefined if the storage cannot be listed. That prevents no backup, if it has a lineage. */
+export async function contentsBefore(
+  o: KeepingOptions,
+  job: Job,
+): Promise<ArchiveContents | undefined> {
+  try {
+    return await readArchive(storeOf(o, job));
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
+    const { code, message: problem } = error;
+    // A volume has no folder until the first write.
+    if (code === "BucketMissing") return noContents;
+    if (o.lineage === unknownLineage) {
+      const advice =
+        "Without the right to list the storage, set --lineage to a name for this cluster.";
+      throw isRefusedListing(error) ? new BackupError(code, `${problem} ${advice}`) : error;
+    }
+    job.logger.warn("cannot list the earlier backups; only its time will order this one", {
+      problem,
+    });
+    return undefined;
+  }
+}

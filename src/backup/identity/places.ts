@@ -1,0 +1,56 @@
+/** Tells where a cluster runs. Does no I/O. */
+
+import { shortHash } from "../object-keys.ts";
+
+export interface MemberUrls {
+  readonly peerURLs: readonly string[];
+  readonly clientURLs: readonly string[];
+}
+
+/** A manifest must fit into a Job's report. */
+const placesMax = 7;
+
+const isLocal = (url: string): boolean =>
+  /^unixs?:|^(\w+:\/\/)?(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:|\/|$)/.test(url);
+
+/** The machine and the port. `machine` is this one. */
+function partsOf(url: string, machine: string): [string | undefined, string | undefined] {
+  const [, host, port] = /^(?:\w+:\/\/)?(.*?)(?::(\d+))?\/?$/.exec(url) ?? [];
+  return [isLocal(url) ? machine : host, port];
+}
+
+/**
+ * Hashes of the members' client addresses. A copied disk keeps its peer URL, but publishes its own client URL.
+ * Addresses on loopback are equal everywhere, so the endpoints stand for them.
+ */
+export function placesOf(
+  members: readonly MemberUrls[],
+  endpoints: readonly string[],
+  machine: string,
+): string[] {
+  const advertised = members.flatMap(
+    ({ clientURLs }) => clientURLs.find((it) => !isLocal(it)) ?? [],
+  );
+  const addresses = (advertised.length > 0 ? advertised : endpoints).map((url) =>
+    // The pods of one Service come and go.
+    partsOf(url, machine)
+      .join(" ")
+      .replace(/^[^.]+\.(?=[^.]+\.[^.]+\.svc[. ])/, ""),
+  );
+  return [...new Set(addresses)].slice(0, placesMax).map((it) => shortHash(it).slice(0, 8));
+}
+
+/**
+ * What the default lineage adds to the cluster ID. That ID comes from the token and the peer URLs. So clusters
+ * with peer URLs on loopback, as etcd's defaults are, have equal IDs on different machines and in different containers.
+ */
+export function suffixOf(
+  members: readonly MemberUrls[],
+  endpoint: string,
+  machine: string,
+): string {
+  if (!members.every(({ peerURLs }) => peerURLs.every(isLocal))) return "";
+  const [host, port] = partsOf(endpoint, machine);
+  // Of several members, another one may be chosen next time.
+  return `-${shortHash(`${host} ${members.length === 1 ? port : ""}`).slice(0, 6)}`;
+}

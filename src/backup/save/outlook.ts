@@ -1,0 +1,39 @@
+/** Tells after a save what a restore would now do, so that bad news does not wait for the disaster. Does no I/O. */
+
+import type { ArchiveContents } from "../archive/index.ts";
+import { ambiguityIn } from "../choice/choose.ts";
+import { type Line, linesIn } from "../choice/lines.ts";
+import { newestOf } from "../choice/sentences.ts";
+import type { Manifest } from "../types.ts";
+
+export interface Outlook {
+  readonly warning?: string;
+  readonly remark?: string;
+}
+
+export function outlookOf(before: ArchiveContents, manifest: Manifest): Outlook {
+  const { key, sizeBytes } = manifest;
+  const objects = {
+    key,
+    artifact: { key, sizeBytes, modifiedMs: 0 },
+    isHidden: false,
+    records: [],
+  };
+  const added = { ...objects, kind: "manifest", manifest, isForeign: false } as const;
+  const contents = { ...before, backups: [...before.backups, added] };
+  const ambiguity = ambiguityIn(contents);
+  if (ambiguity !== undefined) return { warning: ambiguity };
+  const lines = linesIn(contents);
+  const own = lines.find(({ backups }) => backups.includes(manifest));
+  const isKept = (it: Line): boolean =>
+    it !== own && it.backups.length > 0 && !own?.replaces?.includes(it.id);
+  const other = lines.findLast(isKept);
+  if (own === undefined || other === undefined) return {};
+  const kept = `Retention leaves the other backups of this name until you delete them: ${newestOf(other)}.`;
+  if (own.parent !== undefined || own.replaces?.length) return { remark: kept };
+  return {
+    warning:
+      "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +
+      `A restore now takes this cluster's data. ${kept}`,
+  };
+}
