@@ -563,6 +563,7 @@ spec:
                         this one file, which only the Job that wrote it knew. With None, only the stored bytes were compared.
                       type: string
                 possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
+                warning: {type: string, description: "The backup is stored, but a restore may refuse or may not give the wanted data."}
                 progress:
                   description: How far the Job's present step is.
                   type: object

@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   maxUnavailable: 1
   # An operator that never becomes ready must not stop a drain.
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 
 ---
 # Source: quoin/templates/crds.yaml
@@ -606,6 +606,7 @@ spec:
                         this one file, which only the Job that wrote it knew. With None, only the stored bytes were compared.
                       type: string
                 possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
+                warning: {type: string, description: "The backup is stored, but a restore may refuse or may not give the wanted data."}
                 progress:
                   description: How far the Job's present step is.
                   type: object
@@ -4769,7 +4770,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The operator's permissions. templates/rbac.yaml puts them into a ClusterRole, or into a Role in each
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
@@ -4861,7 +4862,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4878,7 +4879,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [quoin.dev]
@@ -4894,7 +4895,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4909,7 +4910,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -4929,7 +4930,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -4944,7 +4945,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   selector:
     app.kubernetes.io/name: quoin-operator
@@ -4962,7 +4963,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   replicas: 2
   selector:

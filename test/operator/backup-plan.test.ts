@@ -74,6 +74,12 @@ test("planBackup() warns of what a cluster without a quorum may lack", () => {
   assert.match(news?.message ?? "", /keep older backups/);
 });
 
+test("planBackup() passes on the Job's warning, with fields in place of flags", () => {
+  const report = { ...success({}), warning: "Choose --lineage=a." };
+  const { status, news } = plan({ job: job({ state: "complete", report }) });
+  assert.deepEqual([status.warning, news?.type], ["Choose source.location.lineage: a.", "Warning"]);
+});
+
 test("planBackup() never calls a Job without a report a success", () => {
   const ended = { state: "complete", endTime: ago(0) } as const;
   assert.equal(told({ job: job(ended) }), "Unknown ResultUnknown");

@@ -198,6 +198,16 @@ test("planSchedule() keeps a refusal of the CronJob on record until a try succee
   assert.equal(again.step?.kind, "apply");
 });
 
+test("planSchedule() repeats the warning of its newest backup only", () => {
+  const backup = done("warned", 2, "verified");
+  const warned = { ...backup, status: { ...backup.status, warning: "Two clusters." } };
+  assert.match(messageOf(steady({}, [warned])), /Two clusters/);
+  assert.doesNotMatch(
+    messageOf(steady({}, [warned, done("later", 1, "verified")])),
+    /Two clusters/,
+  );
+});
+
 test("planSchedule() promises nothing of backups made without a quorum, and keeps the one before them", () => {
   const stale = [1, 2, 3].map((i) => {
     const b = done(`stale-${i}`, i, "verified");

@@ -110,6 +110,8 @@ export interface EtcdBackupStatus {
   readonly verified?: BackupProof;
   /** The snapshot may lack acknowledged writes: the cluster had no quorum. */
   readonly possiblyStale?: boolean;
+  /** The backup is stored, but a restore may refuse or may not give the wanted data. */
+  readonly warning?: string;
   readonly progress?: WorkProgress;
   /** When `progress` last advanced. */
   readonly waitingSince?: string;

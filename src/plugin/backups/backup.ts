@@ -150,12 +150,13 @@ const story: Story<EtcdBackup> = {
     return isOver ? [] : [message === "" ? phase : `${phase}: ${message}`];
   },
   end: ({ status }) => {
-    const { phase, artifact, verified, reason, message, possiblyStale } = status ?? {};
+    const { phase, artifact, verified, reason, message, possiblyStale, warning } = status ?? {};
     if (phase === "Succeeded") {
       const proof = verified === undefined ? "not verified" : `verified by ${verified.kind}`;
       const stale = possiblyStale ? "; without quorum: it may lack acknowledged writes" : "";
       const what = `${size(artifact?.sizeBytes)}, revision ${artifact?.revision}`;
-      return { ok: true, text: `Succeeded: ${artifact?.uri} (${what}, ${proof}${stale})` };
+      const text = `Succeeded: ${artifact?.uri} (${what}, ${proof}${stale})`;
+      return { ok: true, text: warning ? `${text}. ${warning}` : text };
     }
     if (phase !== "Failed" && phase !== "Unknown") return undefined;
     return { ok: false, text: `${phase}: ${reason ?? ""} ${message ?? ""}`.trim() };

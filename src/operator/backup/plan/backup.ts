@@ -10,6 +10,7 @@ import {
   type Condition,
   type EtcdBackup,
   type EtcdBackupStatus,
+  inResourceTerms,
   isHibernatedOrWaking,
   nextCondition,
   progressSuffix,
@@ -204,12 +205,14 @@ function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): Backup
   }
   const { verified, possiblyStale } = manifest;
   const pruned = report.pruned?.problem;
+  const warning = report.warning && inResourceTerms(report.warning);
   const notes = [
     `${stored.sizeBytes} bytes at revision ${stored.revision} are in ${stored.uri}`,
     ...(possiblyStale
       ? ["the cluster had no quorum, so acknowledged writes may be missing: keep older backups"]
       : []),
     ...(pruned ? [`retention did not finish, but no backup is lost: ${pruned}`] : []),
+    ...(warning ? [warning] : []),
   ];
   const message = notes.join("; ");
   return {
@@ -223,9 +226,10 @@ function succeeded(o: ObservedBackup, job: BackupJob, report: JobReport): Backup
       lineage: manifest.lineage,
       ...(verified ? { verified } : {}),
       ...(possiblyStale ? { possiblyStale } : {}),
+      ...(warning ? { warning } : {}),
     },
     news: {
-      type: possiblyStale || pruned ? "Warning" : "Normal",
+      type: possiblyStale || pruned || warning ? "Warning" : "Normal",
       reason: "BackupSucceeded",
       message,
     },

@@ -188,7 +188,8 @@ function readiness(
     last && suspicion(o)(last)
       ? `. ${last.metadata.name} does not count, because a check found damage`
       : "";
-  const notes = `${damage}${failing}${pausing || resting}${lostText(o)}`;
+  const warning = last?.status?.warning;
+  const notes = `${damage}${failing}${pausing || resting}${lostText(o)}${warning ? `. ${warning}` : ""}`;
   const has = s.isArchiveAhead ? archiveText : s.newest && holdsText(s.newest, s.newestWhole);
   if (has === undefined) {
     // The storage may have backups that an earlier schedule made.
