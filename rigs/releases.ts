@@ -16,3 +16,6 @@ export const releaseBeforeQuotas = "f5667161";
 
 /** The last release whose peers compare only their first revision. */
 export const releaseBeforeFirstState = releases[3];
+
+/** The last release whose data has no ID. */
+export const releaseBeforeIdentity = releases[3];

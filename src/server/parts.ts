@@ -5,6 +5,7 @@
 import type { RawNode } from "../core/raft/index.ts";
 import { type ClusterId, type Index, type MemberId, noMember } from "../core/types.ts";
 import { Applier } from "./apply/applier.ts";
+import { idOf } from "./apply/identity.ts";
 import { CompactionHashes } from "./apply/compaction-hashes.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
 import { Upkeep } from "./apply/upkeep.ts";
@@ -492,6 +493,8 @@ function createPublisher(parts: LogParts, proposals: Proposals, leadership: Lead
     self: parts.id,
     options: parts.options,
     cluster: parts.state.cluster,
+    meta: () => parts.state.backend.meta,
+    newId: idOf(parts.pending.seed),
     hasLeader: () => leadership.leader !== noMember,
     clock,
     logger,

@@ -70,8 +70,11 @@ export class PendingRequests {
   /** Called for each failed request, before its reply. */
   onFailed: (pending: Pending) => void = () => undefined;
 
-  /** `seed`: 64 random bits, fresh for every start, so that ids do not repeat. */
+  /** 64 random bits, fresh for every start, so that ids do not repeat. */
+  readonly seed: bigint;
+
   constructor(seed: bigint) {
+    this.seed = seed;
     this.#prefix = (seed >> seqBits) & 0xffffffn;
     this.#high = Number(this.#prefix) * 2 ** (Number(seqBits) - 32);
     this.#next = Number(seed & 0xffffffffn);

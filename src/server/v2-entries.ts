@@ -69,7 +69,11 @@ export function asV3Request({ method, path, value }: V2Entry): rpcpb.InternalRaf
   assert(published !== undefined, `malformed attributes of member ${id}`);
   const memberAttributes = { name: published.name, clientUrls: [...published.clientURLs] };
   return rpcpb.newInternalRaftRequest({
-    clusterMemberAttrSet: { memberId: memberId(BigInt(`0x${id}`)), memberAttributes },
+    clusterMemberAttrSet: {
+      memberId: memberId(BigInt(`0x${id}`)),
+      memberAttributes,
+      identity: undefined,
+    },
   });
 }
 

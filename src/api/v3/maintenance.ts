@@ -252,13 +252,15 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
       const { checksum, prior } = (await position) ?? {};
       await sendAll(source);
       if (cancelled) return;
-      const { revision: at, compactRevision, hashKv } = source.facts();
+      const { revision: at, compactRevision, hashKv, keys } = source.facts();
       call.setTrailer("quoin-revision", String(at));
       call.setTrailer("quoin-compact-revision", String(compactRevision));
       call.setTrailer("quoin-hash-kv", String(hashKv));
       call.setTrailer("quoin-index", String(source.index));
       call.setTrailer("quoin-term", String(source.term));
       call.setTrailer("quoin-time-ms", String(timeMs));
+      call.setTrailer("quoin-keys", String(keys));
+      if (source.id) call.setTrailer("quoin-id", source.id);
       if (checksum) call.setTrailer("quoin-checksum", String(checksum));
       if (prior) call.setTrailer("quoin-prior", String(prior));
       if (past.length > 0) call.setTrailer("quoin-past", past.join(","));

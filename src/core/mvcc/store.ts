@@ -80,6 +80,11 @@ export class KvStore {
     return this.#session.tree.live;
   }
 
+  /** Leaves out the empty key that marks a bump. The revision must be readable or pinned. */
+  keyCountAt(revision: Revision): number {
+    return this.#session.tree.count({ start: "\0", end: undefined }, revision);
+  }
+
   /** The memory that the index uses. Released blocks do not count, because it reuses them. */
   get indexBytes(): number {
     const { table, pages } = this.#session.tree;

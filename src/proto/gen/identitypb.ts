@@ -7,6 +7,7 @@ export interface Identity {
   parentRevision: number;
   isLate: boolean;
   index: number;
+  isForced: boolean;
 }
 
 const zeroIdentity = (): Identity => ({
@@ -15,6 +16,7 @@ const zeroIdentity = (): Identity => ({
   parentRevision: 0,
   isLate: false,
   index: 0,
+  isForced: false,
 });
 
 export const newIdentity = (p?: Partial<Identity>): Identity =>
@@ -27,6 +29,7 @@ export function sizeIdentity(m: Identity): number {
   if (m.parentRevision !== 0) n += 1 + sizeCounter(m.parentRevision);
   if (m.isLate) n += 1 + 1;
   if (m.index !== 0) n += 1 + sizeCounter(m.index);
+  if (m.isForced) n += 1 + 1;
   return n;
 }
 
@@ -36,6 +39,7 @@ export function writeIdentity(m: Identity, w: Writer): void {
   if (m.parentRevision !== 0) { w.u32(24); w.counter(m.parentRevision); }
   if (m.isLate) { w.u32(32); w.bool(m.isLate); }
   if (m.index !== 0) { w.u32(40); w.counter(m.index); }
+  if (m.isForced) { w.u32(48); w.bool(m.isForced); }
 }
 
 export function encodeIdentity(m: Identity): Uint8Array {
@@ -62,6 +66,9 @@ export function readIdentity(r: Reader, m: Identity = zeroIdentity()): Identity 
         break;
       case 40:
         m.index = r.unsignedCounter();
+        break;
+      case 48:
+        m.isForced = r.bool();
         break;
       default:
         r.skip(tag);

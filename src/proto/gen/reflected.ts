@@ -116,6 +116,10 @@ export const reflected: INamespace = {
       "index": {
        "type": "uint64",
        "id": 5
+      },
+      "is_forced": {
+       "type": "bool",
+       "id": 6
       }
      }
     },

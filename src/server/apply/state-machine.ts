@@ -39,6 +39,7 @@ import { changesData } from "./closed.ts";
 import { etcdError } from "./core-errors.ts";
 import { nextHandover } from "./handover.ts";
 import { historyOf } from "./history.ts";
+import { hasServed, nextIdentity } from "./identity.ts";
 import { OverQuota } from "./over-quota.ts";
 import { refusedByAlarm } from "./quota.ts";
 import { loadRules, rowAfter, rowAfterWrite } from "./stored-quotas.ts";
@@ -275,7 +276,8 @@ export class StateMachine {
     if (request.handover !== undefined) return this.#handOver(request.handover, at);
     if (request.quota !== undefined) return this.#setQuota(request.quota);
     if (request.clusterMemberAttrSet !== undefined) {
-      const { memberId, memberAttributes } = request.clusterMemberAttrSet;
+      const { memberId, memberAttributes, identity } = request.clusterMemberAttrSet;
+      if (identity !== undefined) this.#claimIdentity(identity, at);
       const attributes = {
         name: memberAttributes?.name ?? "",
         clientURLs: memberAttributes?.clientUrls ?? [],
@@ -373,6 +375,12 @@ export class StateMachine {
       this.#restoring = undefined;
       for (const f of waiting) f();
     });
+  }
+
+  #claimIdentity(claim: quoinpb.Identity, at: number): void {
+    const { backend, cluster, kv } = this;
+    const before = { index: at - 1, revision: kv.revision, hasServed: hasServed(cluster) };
+    backend.setMeta({ identity: nextIdentity(backend.meta.identity, claim, before) });
   }
 
   #setClusterVersion(to: string): void {

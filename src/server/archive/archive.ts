@@ -133,11 +133,10 @@ export class Archive {
   }
 
   /**
-   * The position of a snapshot's last entry. Undefined if no archive knows this member's data, or if
-   * the log cannot be read, which must not prevent a backup.
+   * The position of a snapshot's last entry. Undefined if the log cannot be read,
+   * which must not prevent a backup.
    */
   async positionOfView(at: number): Promise<quoinpb.Position | undefined> {
-    if (this.holds.isEmpty && this.holds.past.length === 0) return undefined;
     return await this.#log.position(at).catch(() => undefined);
   }
 
@@ -145,7 +144,7 @@ export class Archive {
   async keep(request: quoinpb.KeepRequest): Promise<Omit<quoinpb.KeepResponse, "header">> {
     const { history, verify } = request;
     if (!isHistoryId(history)) throw new EtcdError("InvalidHistory");
-    const { applier, node, clock } = this.#deps;
+    const { applier, node, clock, state } = this.#deps;
     const wasHeld = this.holds.histories.includes(history);
     const refusal = verify && !request.release ? await this.#refusalOf(verify) : undefined;
     if (this.#isStopped) throw new EtcdError("Stopped");
@@ -166,7 +165,11 @@ export class Archive {
       wasHeld,
       oldestIndex: Math.min(this.#log.begin + 1, applier.appliedIndex),
       isLeader: node.isLeader,
-      ancestry: { held: this.holds.histories, past: [...this.holds.past], identity: undefined },
+      ancestry: {
+        held: this.holds.histories,
+        past: [...this.holds.past],
+        identity: state.backend.meta.identity,
+      },
       wallMs: clock.wallMs(),
       timedAfter: this.#times?.firstIndex ?? applier.appliedIndex,
     };

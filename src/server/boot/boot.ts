@@ -128,8 +128,16 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   const { hasReceived } = await settleEngineDir(p.disk, snapDir, engine.dir);
   // The engine matches the log, and the messages of any other received snapshots are lost.
   if (hasReceived) await snapshotter.releaseDatabases(index(Number.MAX_SAFE_INTEGER));
-  const { appliedIndex, confState } = backend.meta;
-  const applied = { appliedIndex, confState, cluster: state.cluster, alarms: state.alarms.list() };
+  const { appliedIndex, confState, identity } = backend.meta;
+  const attributes = { name: o.name, clientUrls: [...o.advertiseClientUrls] };
+  const applied = {
+    appliedIndex,
+    confState,
+    identity,
+    attributes,
+    cluster: state.cluster,
+    alarms: state.alarms.list(),
+  };
   const dropHolds = async (): Promise<void> => {
     if (histories.length > 0) {
       past = await pastWithHolds(p, snapDir);
@@ -234,7 +242,7 @@ async function finishInstall(
   };
   const how = { stopping: p.stopping, makeSpace, withHistory: false };
   const { dir } = await importReceived(received, p, how);
-  return { backend: await openReceived(received, o, p, dir), dir };
+  return { backend: await openReceived(received, o, p, dir, old.backend.meta), dir };
 }
 
 /** Throws if the engine's applied index is outside the log (src/server/DESIGN.md#boot). */

@@ -1,7 +1,8 @@
 /**
- * Implements --force-new-cluster. The member keeps its data and IDs, and appends entries that
- * remove all other members. Members that join or return later see these removals. While an old
- * member may still run, `quoin util force-new` is safer because it assigns new IDs.
+ * Implements --force-new-cluster. The member keeps its data, its member ID and the cluster ID. It appends
+ * entries that give the data a new ID and remove all other members.
+ * Members that join or return later see these entries.
+ * While an old member may still run, `quoin util force-new` is safer because it assigns new IDs.
  *
  * See src/server/DESIGN.md#recovering-from-a-lost-quorum for the differences from etcd.
  * Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot.
@@ -17,11 +18,20 @@ import {
 } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, index, type MemberId, noMember, term } from "../../core/types.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
-import { raftpb, type rpcpb } from "../../proto/index.ts";
+import {
+  encodeLogEntry,
+  type membershippb,
+  type quoinpb,
+  raftpb,
+  rpcpb,
+} from "../../proto/index.ts";
+import { childOf } from "../../storage/backend/index.ts";
 import type { Wal, WalContents } from "../../storage/wal/index.ts";
+import { identityAfter, idOf } from "../apply/identity.ts";
 import { BootError } from "../errors.ts";
 import type { MemberPorts } from "../options.ts";
 import { disarmingEntries } from "./disarm.ts";
+import { firstTerm } from "./restored.ts";
 
 /** The engine's applied index, and the membership at that index. */
 interface AppliedMembers {
@@ -31,16 +41,19 @@ interface AppliedMembers {
   /** Provides the members' peer URLs. */
   readonly cluster: Pick<Cluster, "member">;
   readonly alarms: readonly rpcpb.AlarmMember[];
+  readonly identity?: quoinpb.Identity | undefined;
+  /** What this member publishes. */
+  readonly attributes: membershippb.Attributes;
 }
 
-type ForceNewClusterPorts = Pick<MemberPorts, "lookAt" | "logger">;
+type ForceNewClusterPorts = Pick<MemberPorts, "lookAt" | "logger" | "random">;
 
 /** More elections than the other members can have held without this one. */
 const termsAhead = 1024;
 
 /**
  * Appends the removals, marks the whole log as committed and returns the new contents. Changes
- * nothing if the member is already alone and its log is committed, so the flag may stay set. After
+ * nothing if the last start has done that and the log is committed, so the flag may stay set. After
  * a crash in here the flag is needed again, because the removals may be uncommitted.
  *
  * Throws:
@@ -53,7 +66,7 @@ export async function forceNewCluster(
   contents: WalContents,
   applied: AppliedMembers,
   p: ForceNewClusterPorts,
-  beforeRemovals?: () => Promise<void>,
+  beforeAppending?: () => Promise<void>,
 ): Promise<WalContents> {
   const { metadata, entries, snapshot, hardState } = contents;
   const last = entries.at(-1) ?? snapshot;
@@ -63,13 +76,19 @@ export async function forceNewCluster(
   const others = [...peerUrls.keys()];
   const alone = term(Math.max(hardState.term, last.term) + termsAhead);
   const tail = entries.filter((e) => e.index > applied.appliedIndex);
-  const log = { ...applied, tail, lastIndex: last.index, term: alone, self: metadata.nodeId };
-  // They come first, so that a start which is interrupted between the two still has others to remove.
+  // It must directly follow the index that it names, or a member that joins could outbid it.
+  const data = newIdRequest(contents, applied, tail, others.length === 0, p);
+  const naming = data
+    ? [{ term: alone, index: index(last.index + 1), type: EntryType.Normal, data }]
+    : [];
+  const lastIndex = last.index + naming.length;
+  const log = { ...applied, tail, lastIndex, term: alone, self: metadata.nodeId };
+  // The removals come last, so that a start which is interrupted before them still has others to remove.
   const disarming = others.length > 0 ? disarmingEntries(log, p.logger) : [];
   const removals = others.map(
     (nodeId, i): Entry => ({
       term: alone,
-      index: index(last.index + disarming.length + 1 + i),
+      index: index(lastIndex + disarming.length + 1 + i),
       type: EntryType.ConfChange,
       data: raftpb.encodeConfChange({
         id: 0n,
@@ -79,7 +98,7 @@ export async function forceNewCluster(
       }),
     }),
   );
-  const added = [...disarming, ...removals];
+  const added = [...naming, ...disarming, ...removals];
   const commit = index(last.index + added.length);
   p.logger.info("forcing restart member", {
     "cluster-id": hexId(metadata.clusterId),
@@ -89,13 +108,39 @@ export async function forceNewCluster(
     "removed-member-ids": others.map(hexId),
   });
   if (commit === hardState.commit) return contents;
-  if (removals.length > 0) await beforeRemovals?.();
+  if (added.length > 0) await beforeAppending?.();
   // An interrupted start may have written the removals but not the HardState with their term.
-  const reached = removals.length > 0 ? alone : last.term;
+  const reached = added.length > 0 ? alone : last.term;
   const next: HardState =
     reached > hardState.term ? { term: reached, vote: noMember, commit } : { ...hardState, commit };
   await wal.save(next, added);
   return { ...contents, hardState: next, entries: [...entries, ...added] };
+}
+
+/** A publication with a new ID for the data. Undefined if the data needs none. */
+function newIdRequest(
+  { metadata, entries, snapshot, hardState }: WalContents,
+  applied: AppliedMembers,
+  tail: readonly Entry[],
+  isAlone: boolean,
+  { random }: ForceNewClusterPorts,
+): Uint8Array | undefined {
+  const last = entries.at(-1) ?? snapshot;
+  const own = identityAfter(applied.identity, tail);
+  const wasInterrupted = own?.isForced && own.index >= hardState.commit;
+  // Data that was just restored keeps the revision of that restore.
+  const isUnused = last.term === firstTerm;
+  if (isAlone ? isUnused || own?.isForced : wasInterrupted) return undefined;
+  const child = childOf(own, isUnused ? (own?.parentRevision ?? 0) : 0);
+  const identity = { ...child, id: idOf(random.bits64()), index: last.index, isForced: true };
+  const clusterMemberAttrSet = {
+    memberId: metadata.nodeId,
+    memberAttributes: applied.attributes,
+    identity,
+  };
+  // etcd panics at a request without a header.
+  const header = rpcpb.newRequestHeader();
+  return encodeLogEntry(rpcpb.newInternalRaftRequest({ header, clusterMemberAttrSet }));
 }
 
 /** The other voters and learners at the end of the log, with their peer URLs. */

@@ -6,7 +6,9 @@
 import { type Cluster, serverVersion } from "../../core/membership/index.ts";
 import { hexId, type MemberId } from "../../core/types.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
-import { type EtcdError, rpcpb } from "../../proto/index.ts";
+import { type EtcdError, type quoinpb, rpcpb } from "../../proto/index.ts";
+import type { BackendMeta } from "../../storage/backend/index.ts";
+import { claimOf, hasServed } from "../apply/identity.ts";
 import type { MemberOptions } from "../options.ts";
 
 /**
@@ -20,6 +22,9 @@ interface PublisherOptions {
   readonly self: MemberId;
   readonly options: MemberOptions;
   readonly cluster: Cluster;
+  readonly meta: () => Pick<BackendMeta, "appliedIndex" | "identity">;
+  /** The ID to propose if the data has none. */
+  readonly newId: string;
   readonly hasLeader: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -85,15 +90,26 @@ export class Publisher {
     });
     this.#retryMs = Math.min(this.#retryMs * 2, lastRetryMs);
     const memberAttributes = { name, clientUrls: [...advertiseClientUrls] };
-    const clusterMemberAttrSet = { memberId: self, memberAttributes };
+    // A member without client URLs only applies its log offline.
+    const identity = advertiseClientUrls.length > 0 ? this.#claim() : undefined;
+    const clusterMemberAttrSet = { memberId: self, memberAttributes, identity };
     this.#deps.propose(rpcpb.newInternalRaftRequest({ clusterMemberAttrSet }), (error) => {
       if (error?.code === "RequestTooManyRequests") this.#forgetAttempt();
       if (error !== undefined || this.#isReady) return;
+      // The claim was for a new cluster, but etcd or an older release had published before.
+      if (identity && !this.#deps.meta().identity?.id) return this.#forgetAttempt();
       logger.info("published local member to cluster through raft", {
         "local-member-id": hexId(self),
       });
       this.#ready();
     });
+  }
+
+  #claim(): quoinpb.Identity {
+    const { meta, newId, cluster, options } = this.#deps;
+    const { identity, appliedIndex: index } = meta();
+    const claim = claimOf(identity, newId, { index, hasServed: hasServed(cluster) });
+    return { ...claim, isForced: options.forceNewCluster === true && claim.parentRevision > 0 };
   }
 
   /** On a leader, proposes the cluster version if none is set. */

@@ -4,6 +4,7 @@ import { type Entry, EntryType } from "../../core/raft/index.ts";
 import { hexId, index, noMember } from "../../core/types.ts";
 import { emptyBytes } from "../../lib/bytes.ts";
 import { encodeLogEntry, rpcpb } from "../../proto/index.ts";
+import { childOf } from "../../storage/backend/index.ts";
 import {
   type ImportChanges,
   importSnapshot,
@@ -70,15 +71,27 @@ async function buildEngine(
   const { index: appliedIndex, term: appliedTerm, confState } = marker;
   const history = new RestoredIndex();
   let reportMs = clock.nowMs() + progressMs;
+  // The row of a bump has no value.
+  let lastWritten = 1;
   const changes: ImportChanges = {
     ...memberRowsOf(folder.cluster),
-    meta: (stored) => ({
+    meta: (stored, { identity }) => ({
       ...{ ...stored, appliedIndex, appliedTerm, confState },
+      identity: stored.identity ?? (identity && childOf(identity, identity.parentRevision)),
       // As in a restore by Quoin, which may have made the other members.
-      ...(folder.isRestored && { quotas: folder.quotas, handover: undefined }),
+      ...(folder.isRestored && {
+        quotas: folder.quotas,
+        handover: undefined,
+        identity: childOf(identity, Math.max(lastWritten, stored.finishedCompactRevision)),
+      }),
       ...firstStateOfWholeLog(folder.log),
     }),
-    history,
+    history: {
+      add: (main, sub, tombstone, value) => {
+        history.add(main, sub, tombstone, value);
+        if (value.length > 0) lastWritten = main;
+      },
+    },
     onProgress: (doneBytes, totalBytes) => {
       stopping?.throwIfAborted();
       if (clock.nowMs() < reportMs) return;

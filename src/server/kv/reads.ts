@@ -36,6 +36,8 @@ export interface SnapshotSource {
   /** The last entry that the snapshot includes. */
   readonly index: number;
   readonly term: number;
+  /** The ID of the data. Empty if it has none. */
+  readonly id: string;
   /** True once the member's state was replaced. Only readers then keep the old one on disk. */
   isReplaced(): boolean;
   /** The file, followed by its SHA-256. It can be read only once. Each chunk may be given back to `pool`. */
@@ -52,6 +54,8 @@ interface SnapshotFacts {
   readonly compactRevision: number;
   /** HashKV at that revision, with that compact revision. */
   readonly hashKv: number;
+  /** The keys that exist at that revision. */
+  readonly keys: number;
 }
 
 export interface HashKvResult {
@@ -212,7 +216,7 @@ export class Reads {
    */
   async snapshot(onOpened?: (index: number) => void): Promise<SnapshotSource> {
     const begun = this.#clock.nowMs();
-    const { view, job } = await this.#hashedView();
+    const { view, job, keys } = await this.#hashedView();
     onOpened?.(view.meta.appliedIndex);
     const hash = new SnapshotHash({ job, view, kv: this.#state.kv, clock: this.#clock });
     const release = async (): Promise<void> => {
@@ -230,6 +234,7 @@ export class Reads {
         sizeBytes: file.sizeBytes,
         index: view.meta.appliedIndex,
         term: view.meta.appliedTerm,
+        id: view.meta.identity?.id ?? "",
         isReplaced: () => view.isRetired,
         async *chunks(pool) {
           yield* file.chunks({ withSha256: true, onRevisions, pool });
@@ -239,6 +244,7 @@ export class Reads {
           revision: job.revision,
           compactRevision: Math.max(0, job.compactRevision),
           hashKv: job.digest(),
+          keys,
         }),
         release,
       };
@@ -252,7 +258,7 @@ export class Reads {
    * Opens a view and starts a HashKV of exactly that view. Later compactions do not affect the
    * hash, because a pin taken first keeps the index entries that the hash depends on.
    */
-  async #hashedView(): Promise<{ view: BackendView; job: HashJob }> {
+  async #hashedView(): Promise<{ view: BackendView; job: HashJob; keys: number }> {
     for (;;) {
       await this.#whole();
       const { backend, kv } = this.#state;
@@ -263,7 +269,7 @@ export class Reads {
         const compacted = Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);
         const isSame = backend === this.#state.backend && !this.#state.restoring;
         const job = isSame ? kv.hashKv(meta.revision, compacted || -1) : undefined;
-        if (job?.kind === "hash") return { view, job };
+        if (job?.kind === "hash") return { view, job, keys: kv.keyCountAt(meta.revision) };
         await view.release();
         if (job !== undefined) throw etcdError(job.code);
         // A snapshot has replaced the state, so try again.

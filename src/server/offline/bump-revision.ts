@@ -1,6 +1,6 @@
 /** Raises the revision of a single-member cluster, so that clients notice that history was lost. */
 import type { Index, Revision } from "../../core/types.ts";
-import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
+import { Backend, type BackendMeta, childOf } from "../../storage/backend/index.ts";
 import { findEngineDir, V2IndexFinder } from "../../storage/snapshot/index.ts";
 import { boot } from "../boot/boot.ts";
 import { Member } from "../member.ts";
@@ -56,6 +56,7 @@ export async function bumpRevision(
     for (const [sub, value] of v2Index.bumpRows(revision, bump).entries()) {
       backend.put(revision, sub, false, value);
     }
+    backend.setMeta({ identity: childOf(backend.meta.identity, backend.meta.revision) });
     backend.setMeta({ revision, scheduledCompactRevision: revision });
     backend.commit();
     await backend.fence();

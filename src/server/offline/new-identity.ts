@@ -32,9 +32,10 @@ import { emptyBytes } from "../../lib/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
 import { raftpb, rpcpb } from "../../proto/index.ts";
-import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
+import { Backend, type BackendMeta, childOf } from "../../storage/backend/index.ts";
 import { importSnapshot, isLoadedDatabase, writePast } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
+import { identityAfter } from "../apply/identity.ts";
 import { scanMembers } from "../apply/state-machine.ts";
 import { pastWithHolds } from "../archive/holds.ts";
 import {
@@ -260,7 +261,7 @@ async function build(
   await p.faults.hit("forceNewAfterLog");
 }
 
-/** Replaces the engine's membership with the new member. All other rows are kept. */
+/** Replaces the engine's membership with the new member, and makes the ID a parent. All other rows are kept. */
 async function rewriteRows(
   engine: Engine,
   survivor: DataDir,
@@ -288,6 +289,8 @@ async function rewriteRows(
     for (const { bucket, key, value } of new Cluster(next.cluster.state()).rows()) {
       backend.putRow(bucket, key, value as Uint8Array);
     }
+    const tail = survivor.log.entries.filter(({ index }) => index > appliedIndex);
+    backend.setMeta({ identity: childOf(identityAfter(backend.meta.identity, tail), 0) });
     backend.setMeta({ confState: aloneVoter(next.self.id) });
     backend.commit();
     await backend.fence();

@@ -5,7 +5,12 @@ import { v2IndexKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
 import type { Row } from "../../ports/index.ts";
-import { Backend, type BackendMeta, cloneRocksEngine } from "../../storage/backend/index.ts";
+import {
+  Backend,
+  type BackendMeta,
+  childOf,
+  cloneRocksEngine,
+} from "../../storage/backend/index.ts";
 import {
   buildMember,
   indexPathOf,
@@ -50,6 +55,7 @@ async function makeEngine(
   try {
     await replaceMembers(backend, members);
     if (access !== undefined) await grantAccess(backend, access);
+    backend.setMeta({ identity: childOf(backend.meta.identity, backend.meta.revision) });
     if (revisionBump > 0) bump(backend, history, v2Index, revisionBump);
     backend.setMeta({ ...applied, handover: undefined });
     backend.commit();

@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import type { History } from "../../core/mvcc/index.ts";
 import type { Disk } from "../../ports/index.ts";
-import { loadRocksEngine } from "../../storage/backend/index.ts";
+import { childOf, loadRocksEngine } from "../../storage/backend/index.ts";
 import {
   importChecked,
   isOutOfSpace,
@@ -91,6 +91,8 @@ async function importBase(o: LoadOptions): Promise<{ history: History; index: nu
   };
   const target = { dir: engineDirOf(dir), loadEngine: loadRocksEngine(disk), openEngine };
   const meta = await importChecked(o, dir, target, {
+    // The ID goes at once, because an older release that finishes the replay would keep it.
+    meta: (stored, origin) => ({ ...stored, identity: childOf(origin.identity, 0) }),
     history: index,
     nextTurn: async () => void historyOrThrow(),
     onProgress: (done, total) => o.progress?.("reading", done, total),

@@ -7,7 +7,7 @@ import type { Snapshot } from "../../core/raft/index.ts";
 import type { Index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { type Disk, pause } from "../../ports/index.ts";
-import { Backend } from "../../storage/backend/index.ts";
+import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
 import {
   Arrival,
   appliedIndexOf,
@@ -271,17 +271,21 @@ async function sizeOf(disk: Disk, path: string): Promise<number> {
   }
 }
 
-/** Durably makes the engine in `dir` the current one, and opens it. */
+/** Durably makes the engine in `dir` the current one, and opens it. `identity` is the old engine's. */
 export async function openReceived(
   { snapshotter, snapDir, at }: Received,
   o: MemberOptions,
   p: MemberPorts,
   dir: string,
+  { identity }: BackendMeta,
 ): Promise<Backend> {
   let hit = p.faults.hit("applyBeforeOpenSnapshot");
   if (hit !== undefined) await hit;
   await swapEngineDir(p.disk, snapDir, at);
   const backend = await openBackend(o, p, dir);
+  // etcd and older releases send no record of the ID, or an outdated one.
+  if (identity && identity.index > (backend.meta.identity?.index ?? -1))
+    backend.setMeta({ identity });
   hit = p.faults.hit("applyAfterOpenSnapshot");
   if (hit !== undefined) await hit;
   // Only this one, because another transfer may be writing its temporary files.

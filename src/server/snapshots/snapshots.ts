@@ -341,7 +341,7 @@ export class Snapshots {
     const before = state.cluster.members();
     const old = { backend: state.backend, dir: this.#engineDir };
     const open = async () => {
-      const backend = await openReceived(received, options, ports, dir);
+      const backend = await openReceived(received, options, ports, dir, old.backend.meta);
       this.#engineDir = dir;
       this.#logger.info("applySnapshot: opened snapshot backend", { "snapshot-index": at });
       return backend;

@@ -2,10 +2,12 @@
 
 export { Backend } from "./backend.ts";
 export { isEngineDamage } from "./damage.ts";
+export { childOf } from "./identity.ts";
 export { RowImporter } from "./import.ts";
 export { encodeRevisionKey, parseRevisionKey, revKindByte } from "./keys.ts";
 export {
   exportedOwnRows,
+  identityInBucket,
   metaOfBucket,
   ownMetaPrefix,
   quotasInBucket,

@@ -1,6 +1,6 @@
 /**
  * Encodes the `meta` rows (src/storage/backend/DESIGN.md#meta-rows). The first five are etcd's
- * (server/storage/schema/schema.go). The others are Quoin's, and an export has only the last two.
+ * (server/storage/schema/schema.go). The others are Quoin's, and an export has only the last three.
  *
  * | key | value |
  * |---|---|
@@ -13,6 +13,7 @@
  * | quoin_first_state | text; only if it is known |
  * | quoin_unfinished | 8 bytes big endian; only while there is such a revision, and then the format is 2 |
  * | quoin_handover | quoinpb.Handover; only if there is one. While it is closed, the format is 3 |
+ * | quoin_identity | quoinpb.Identity; only if there is one |
  * | quoin_quotas | quotapb.Stored; only once a quota was set, and then the format is always 4 |
  */
 import type { ConfState } from "../../core/raft/types.ts";
@@ -34,6 +35,7 @@ const quotasVersion = 4;
 
 export const unfinishedRow = "quoin_unfinished";
 export const handoverRow = "quoin_handover";
+const identityRow = "quoin_identity";
 const quotasRow = "quoin_quotas";
 
 /** Marks the meta rows that etcd does not have. */
@@ -51,9 +53,10 @@ export function encodeMeta(meta: BackendMeta): Map<string, Uint8Array> {
   if (meta.finishedCompactRevision > 0 || meta.isCompactedAtZero) {
     rows.set("finishedCompactRev", revRowKey(meta.finishedCompactRevision, 0, false).subarray(1));
   }
-  const { unfinished, handover, quotas } = meta;
+  const { unfinished, handover, identity, quotas } = meta;
   rows.set("quoin_format", Buffer.from([formatOf(meta)]));
   if (handover) rows.set(handoverRow, quoinpb.encodeHandover(handover));
+  if (identity) rows.set(identityRow, quoinpb.encodeIdentity(identity));
   if (quotas) rows.set(quotasRow, quotas);
   if (unfinished) rows.set(unfinishedRow, u64(unfinished));
   rows.set("quoin_revision", u64(meta.revision));
@@ -89,11 +92,13 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
   const first = number("quoin_first_revision");
   const firstState = values.get("quoin_first_state");
   const handover = values.get(handoverRow);
+  const identity = values.get(identityRow);
   const quotas = values.get(quotasRow);
   return {
     // A copy, because the row may be part of a large or a reused buffer.
     ...(quotas ? { quotas: new Uint8Array(quotas) } : {}),
     ...(handover ? { handover: quoinpb.decodeHandover(handover) } : {}),
+    ...(identity ? { identity: quoinpb.decodeIdentity(identity) } : {}),
     ...(first > 0 ? { firstRevision: revision(first) } : {}),
     ...(firstState ? { firstState: toLatin1(firstState) } : {}),
     ...(unfinished > 0 ? { unfinished: revision(unfinished) } : {}),
@@ -114,7 +119,7 @@ export function decodeMeta(rows: readonly Row[]): BackendMeta {
  * Quoin's own rows in a snapshot. Each begins with the snapshot's index and term. etcd keeps a row that
  * it does not know, but its restore changes those two, and so voids the row.
  */
-export const stampedRows: readonly string[] = [handoverRow, quotasRow];
+export const stampedRows: readonly string[] = [handoverRow, identityRow, quotasRow];
 
 export function exportedOwnRows(meta: BackendMeta): Row[] {
   return [...encodeMeta(meta)]
@@ -139,6 +144,12 @@ export function metaOfBucket(rows: readonly Row[]): BackendMeta {
 export function quotasInBucket(rows: readonly Row[]): Uint8Array | undefined {
   const quotas = rows.find(([key]) => toLatin1(key) === quotasRow)?.[1].subarray(stampBytes);
   return quotas?.length ? new Uint8Array(quotas) : undefined;
+}
+
+/** The record of the ID in a snapshot's `meta` bucket, also if its row is void. */
+export function identityInBucket(rows: readonly Row[]): quoinpb.Identity | undefined {
+  const row = rows.find(([key]) => toLatin1(key) === identityRow)?.[1];
+  return row && quoinpb.decodeIdentity(row.subarray(stampBytes));
 }
 
 const stampBytes = 16;

@@ -80,6 +80,8 @@ export interface BackendMeta {
   readonly firstState?: string | undefined;
   /** Absent until an entry has set it. A restore drops it. */
   readonly handover?: quoinpb.Handover | undefined;
+  /** Absent until a publication or a restore has set it. */
+  readonly identity?: quoinpb.Identity | undefined;
   /** An encoded quotapb.Stored. Absent until the first rule is set, and then never again. */
   readonly quotas?: Uint8Array | undefined;
 }

@@ -102,7 +102,7 @@ async function* shown(
   }
 }
 
-/** etcd's own rows, with the storage version among them, and the handover and the quotas. */
+/** etcd's own rows, with the storage version among them, and Quoin's stamped rows. */
 async function* metaRows(view: BackendView, version: string): AsyncGenerator<readonly Row[]> {
   // etcd 3.5 has no such row. Later versions recognize its files by that.
   const rows: Row[] =

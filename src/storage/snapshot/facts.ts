@@ -16,6 +16,8 @@ interface FileFacts {
   readonly compactRevision: number;
   /** HashKV at `revision`. */
   readonly hashKv: number;
+  /** The keys that exist at `revision`. */
+  readonly keys: number;
 }
 
 /** HashKV of a file at a revision. */
@@ -37,8 +39,13 @@ interface HashOptions {
  * key index in memory. Rejects with SnapshotError.
  */
 export async function snapshotFacts(disk: Disk, path: string): Promise<FileFacts> {
-  const { hash, hashRevision, compactRevision } = await snapshotHash(disk, path);
-  return { revision: hashRevision, compactRevision: Math.max(0, compactRevision), hashKv: hash };
+  const { hash, hashRevision, compactRevision, keys } = await scan(disk, path, {});
+  return {
+    revision: hashRevision,
+    compactRevision: Math.max(0, compactRevision),
+    hashKv: hash,
+    keys,
+  };
 }
 
 /**
@@ -50,6 +57,15 @@ export async function snapshotHash(
   path: string,
   options: HashOptions = {},
 ): Promise<SnapshotHash> {
+  const { keys: _, ...hash } = await scan(disk, path, options);
+  return hash;
+}
+
+async function scan(
+  disk: Disk,
+  path: string,
+  options: HashOptions,
+): Promise<SnapshotHash & Pick<FileFacts, "keys">> {
   const reader = await BoltReader.open(disk, path);
   try {
     const kv = new KvStore({
@@ -84,6 +100,7 @@ export async function snapshotHash(
       hash: job.digest(),
       hashRevision: job.revision,
       compactRevision: job.compactRevision,
+      keys: kv.keyCountAt(job.revision),
     };
   } finally {
     await reader.close();

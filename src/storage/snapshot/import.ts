@@ -6,6 +6,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Engine, LoadEngine, Row } from "../../ports/index.ts";
 import {
   type BackendMeta,
+  identityInBucket,
   metaOfBucket,
   parseRevisionKey,
   quotasInBucket,
@@ -20,6 +21,9 @@ import { BoltReader, type Bucket, type RowsHow } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
 import { SnapshotError } from "./types.ts";
 
+/** The file's record of the ID, also if it is void, and its revision without `moreRevisions`. */
+type Origin = Pick<BackendMeta, "identity" | "revision">;
+
 /** How a restore or an install changes what it imports. */
 export interface ImportChanges {
   /** Replaces the file's `members` and `members_removed` buckets. */
@@ -33,7 +37,7 @@ export interface ImportChanges {
   /** Given the revision of the file's last row and its current revision, returns rows to append. */
   readonly moreRevisions?: (last: number, current: number) => readonly Row[];
   /** The meta to write instead of the file's. */
-  readonly meta?: (meta: BackendMeta) => BackendMeta;
+  readonly meta?: (meta: BackendMeta, origin: Origin) => BackendMeta;
   /** Called if the file has quotas that are void, because etcd has restored it or run on it. */
   readonly onVoidQuotas?: () => void;
   /** Called for each chunk that is read from a file, with how far it has been read. It may throw. */
@@ -112,6 +116,7 @@ class Import {
   readonly #name: string;
   readonly #changes: ImportChanges;
   #file!: WholeFile;
+  #origin!: Origin;
   #lastMain = 0;
   #logicalBytes = 0;
   #rows = 0;
@@ -152,6 +157,7 @@ class Import {
     if (!meta.quotas && quotasInBucket(metaRows)) this.#changes.onVoidQuotas?.();
     this.#file = { reader, buckets, meta };
     yield* this.#rowsOf(keys, { taken: arrival?.taken, passing: true });
+    this.#origin = { identity: identityInBucket(metaRows), revision: this.#revision };
     yield this.#changes.moreRevisions?.(this.#lastMain, this.#revision) ?? [];
   }
 
@@ -219,7 +225,7 @@ class Import {
     await importer.add("authUsers", authUsers);
     const totals = { revision: this.#revision, logicalBytes: this.#logicalBytes, rows: this.#rows };
     const own = { ...this.#file.meta, ...totals };
-    const meta = changeMeta?.(own) ?? own;
+    const meta = changeMeta?.(own, this.#origin) ?? own;
     await importer.finish(meta);
     return meta;
   }

@@ -2,7 +2,7 @@
 
 import type { Revision } from "../../core/types.ts";
 import type { Row } from "../../ports/index.ts";
-import { type BackendMeta, encodeRevisionKey, loadRocksEngine } from "../backend/index.ts";
+import { type BackendMeta, childOf, encodeRevisionKey, loadRocksEngine } from "../backend/index.ts";
 import { withAccess } from "./access.ts";
 import type { ImportChanges } from "./import.ts";
 import { buildMember, type NewEngine } from "./new-member.ts";
@@ -65,7 +65,12 @@ function changesOf(
     auth: access && ((stored) => withAccess(stored, access)),
     moreRevisions: (last, current) =>
       bump > 0 ? bumpRows((options.bumpsFromCurrent ? current : last) + bump) : [],
-    meta: ({ handover: _, ...meta }) => ({ ...meta, ...applied, ...compacted(meta) }),
+    meta: ({ handover: _, ...meta }, origin) => ({
+      ...meta,
+      ...applied,
+      ...compacted(meta),
+      identity: childOf(origin.identity, origin.revision),
+    }),
     onVoidQuotas: () =>
       options.logger.warn(
         "dropping quotas by prefix from an earlier Quoin, because etcd has had this data since; " +

@@ -25,6 +25,13 @@ import { MemoryDisk } from "../../storage/memory-disk.ts";
 import { memberPorts } from "../rig.ts";
 
 const ours = clusterId(77n);
+const applied = {
+  appliedIndex: 0,
+  confState: undefined,
+  cluster: emptyCluster(),
+  alarms: [],
+  attributes: { name: "one", clientUrls: ["http://one"] },
+};
 
 const change = (at: number, type: ConfChangeType, id: bigint, url: string): Entry => ({
   term: term(3),
@@ -64,10 +71,10 @@ async function force(
     entries,
     hardState: { term: term(4), vote: memberId(2n), commit: index(commit) },
   } as unknown as WalContents;
-  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster(), alarms: [] };
-  const { logger } = memberPorts();
+  const { logger, random } = memberPorts();
   const made = forceNewCluster(wal, contents, applied, {
     logger,
+    random,
     lookAt: (url) => {
       asked.push(url);
       return lookAt(url);
@@ -90,9 +97,9 @@ test("forceNewCluster() disarms the alarms of the members that it removes, after
     (data, i): Entry => ({ term: term(3), index: index(4 + i), type: EntryType.Normal, data }),
   );
   const { entries, hardState } = await (await force([...three, ...alarms], nobody)).made;
-  assert.deepEqual(entries[7]?.data, dataOf(DEACTIVATE, 2n));
-  assert.deepEqual(removed(entries.slice(8)), [2n, 3n]);
-  assert.deepEqual([entries.at(-1)?.index, hardState.commit], [10, 10]);
+  assert.deepEqual(entries[8]?.data, dataOf(DEACTIVATE, 2n));
+  assert.deepEqual(removed(entries.slice(9)), [2n, 3n]);
+  assert.deepEqual([entries.at(-1)?.index, hardState.commit], [11, 11]);
 });
 
 test("forceNewCluster() refuses while one of the others runs, at the URL it has now", async () => {
@@ -126,16 +133,17 @@ test("forceNewCluster() removes others that are gone or of another cluster, in a
     url === "http://old-2" ? await nobody(url) : { kind: "member", clusterId: clusterId(78n) },
   );
   const { entries } = await made;
-  assert.deepEqual(removed(entries.slice(3)), [2n, 3n]);
+  assert.deepEqual(removed(entries.slice(4)), [2n, 3n]);
   assert.ok(entries.slice(3).every((e) => e.term > 1000));
   const far = entries.at(-1)?.term;
-  assert.deepEqual(saved[0]?.hardState, { term: far, vote: noMember, commit: 5 });
+  assert.deepEqual(saved[0]?.hardState, { term: far, vote: noMember, commit: 6 });
 });
 
 test("forceNewCluster() asks nobody where there is nobody, and refuses a log that lost entries", async () => {
   const single = await force(three.slice(0, 1), nobody);
-  assert.equal(await single.made, single.contents);
-  assert.deepEqual([single.asked, single.saved], [[], []]);
+  const again = await force((await single.made).entries, nobody);
+  assert.equal(await again.made, again.contents);
+  assert.deepEqual([single.asked, single.saved.length, again.saved], [[], 1, []]);
   const lost = await force(three, nobody, 9);
   await assert.rejects(lost.made, LostEntries);
   assert.deepEqual([lost.asked, lost.saved], [[], []]);
@@ -151,9 +159,8 @@ test("forceNewCluster() that is killed amid its removals is done by the next sta
     nowMs: () => 0,
     segmentBytes: 64_000,
   });
-  const applied = { appliedIndex: 0, confState: undefined, cluster: emptyCluster(), alarms: [] };
-  const ports = { logger: quiet, lookAt: nobody };
-  const rest = (contents: WalContents): readonly Entry[] => contents.entries.slice(4);
+  const ports = { logger: quiet, lookAt: nobody, random: memberPorts().random };
+  const rest = (contents: WalContents): readonly Entry[] => contents.entries.slice(5);
   const seen = new Set<string>();
   /** Crash points: the number of microtasks to wait, and of unsynced sectors that survive. */
   const crashes = [0, 5, 6, 7, 8, 30].flatMap((turns) =>
@@ -190,13 +197,13 @@ test("forceNewCluster() that is killed amid its removals is done by the next sta
       const left = rest(second.contents);
       seen.add(`${left.length} removals`);
       // Unless all removals survive, none is committed, and the member waits for the others.
-      assert.equal(second.contents.hardState.commit, left.length === 2 && isWhole(second) ? 6 : 4);
+      assert.equal(second.contents.hardState.commit, left.length === 2 && isWhole(second) ? 7 : 4);
       const done = await forceNewCluster(second.wal, second.contents, applied, ports);
       assert.deepEqual(removed(rest(done)), [2n, 3n]);
-      assert.equal(done.hardState.commit, 6);
+      assert.equal(done.hardState.commit, 7);
       assert.ok(done.hardState.term >= done.entries.at(-1)!.term);
       const third = await reopened(disk);
-      assert.deepEqual(third.contents.entries.length, 6);
+      assert.deepEqual(third.contents.entries.length, 7);
       assert.equal(
         await forceNewCluster(third.wal, third.contents, applied, ports),
         third.contents,

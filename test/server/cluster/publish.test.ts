@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import { emptyCluster } from "../../../src/core/membership/index.ts";
 import { MessageType } from "../../../src/core/raft/index.ts";
-import { memberId } from "../../../src/core/types.ts";
-import { EtcdError } from "../../../src/proto/index.ts";
+import { index, memberId } from "../../../src/core/types.ts";
+import { EtcdError, quoinpb } from "../../../src/proto/index.ts";
 import { Publisher } from "../../../src/server/cluster/publish.ts";
 import { TestCluster } from "../cluster.ts";
 import { memberOptions, memberPorts, put, tempDir } from "../rig.ts";
@@ -19,6 +19,8 @@ function newPublisher(hasLeader = () => true) {
     self: memberId(1n),
     options: memberOptions("none"),
     cluster: emptyCluster(),
+    meta: () => ({ appliedIndex: index(9), identity: quoinpb.newIdentity({ id: "agreed" }) }),
+    newId: "new",
     clock: {
       ...clock,
       after: (ms, f) => {

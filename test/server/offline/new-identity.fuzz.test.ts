@@ -53,7 +53,7 @@ function content(below: Below, own: bigint): { type: number; data: Uint8Array; e
   const nodeId = memberId(below(2) === 0 ? own : BigInt(1 + below(5)));
   if (what === 9) {
     const memberAttributes = { name: "x", clientUrls: ["http://x:1"] };
-    const set = { memberId: nodeId, memberAttributes };
+    const set = { memberId: nodeId, memberAttributes, identity: undefined };
     return request({ clusterMemberAttrSet: set }, nothing);
   }
   const peerURLs = [`http://10.0.0.${below(250)}:2380`];

@@ -42,8 +42,12 @@ async function stateOf(member: Member) {
     ...moment,
     leased,
     removed,
-    // The first request is there to tell two restores apart.
-    meta: { ...backend.meta, firstState: backend.meta.firstState?.split("&entry-")[0] },
+    // The first request and the ID are there to tell two restores apart.
+    meta: {
+      ...backend.meta,
+      firstState: backend.meta.firstState?.split("&entry-")[0],
+      identity: { ...backend.meta.identity, id: "" },
+    },
     members: member.members(),
     cluster: member.clusterId,
   };

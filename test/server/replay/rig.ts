@@ -71,7 +71,7 @@ export const momentOf = (member: Member): Promise<Moment> =>
     const content = await contentOf(member.state);
     const source = await member.reads.snapshot();
     const snapshot = Buffer.concat(await Array.fromAsync(source.chunks()));
-    const facts = source.facts();
+    const { keys: _keys, ...facts } = source.facts();
     await source.release();
     return member.appliedIndex === index && { ...facts, index, content, snapshot };
   });

@@ -40,6 +40,7 @@ async function hashOf(member: Member, at: number) {
     revision: hashRevision,
     compactRevision: Math.max(0, compactRevision),
     hashKv: hash,
+    keys: member.kv.keyCount,
   };
 }
 

@@ -212,6 +212,7 @@ export class Host {
       if (actor.dead) return;
       witness.reached(this.name, at, state.kv.revision);
       witness.counted(this.name, at, state.kv);
+      witness.named(this.name, state.backend.meta);
       if (state.backend.backpressure) this.#cluster.happened("applying waits for the engine");
     };
     const fetch = state.fetch.bind(state);

@@ -34,6 +34,8 @@ export class Witness {
   readonly #world: World;
   readonly #entries = new Map<number, WitnessedEntry>();
   #lastIndex = 0;
+  /** The first publication. */
+  #named: { readonly index: number; readonly id: string | undefined } | undefined;
   /** The index of each request, by its ID. */
   readonly #indexes = new Map<bigint, number>();
   readonly #hashes = new Map<string, { hash: number; by: string }>();
@@ -91,6 +93,8 @@ export class Witness {
       };
       this.#entries.set(index, entry);
       this.#lastIndex = index;
+      const published = request.clusterMemberAttrSet;
+      if (published) this.#named ??= { index, id: published.identity?.id };
       this.#lease(request, expected);
       this.#world.mark(this.model.revision);
     } else if (entry.identity !== identity) {
@@ -118,6 +122,17 @@ export class Witness {
     const expected = this.#entryUpTo(index)?.revision ?? 1;
     if (revision !== expected) {
       fail(`${who} is at revision ${revision} with ${index} applied, expected ${expected}`);
+    }
+  }
+
+  /** Checks that a member has the ID of the first publication. */
+  named(who: string, { appliedIndex, identity }: StateMachine["backend"]["meta"]): void {
+    const first = this.#named;
+    if (first === undefined || appliedIndex < first.index) return;
+    if (identity === undefined || identity.id !== first.id || identity.isLate) {
+      fail(
+        `${who} has ${JSON.stringify(identity)} at ${appliedIndex}, expected the ID ${first.id}`,
+      );
     }
   }
 

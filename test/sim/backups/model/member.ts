@@ -110,7 +110,7 @@ export class MemberRun extends Actor {
       }),
       state: live(
         { handover: () => this.#handover },
-        { kv: live({ revision: () => this.#header().revision }) },
+        { kv: live({ revision: () => this.#header().revision }), backend: { meta: {} } },
       ),
       rounds: { wait: (done: () => void) => this.#readIndex(done) },
       measures: {},
