@@ -2,7 +2,7 @@
 
 import { type BackupMutant, backupMutants } from "./mutants.ts";
 import { BackupSimulator, backupFailureReport, huntBackupMutant } from "./search.ts";
-import { troubles } from "./swarm.ts";
+import { families, troubles } from "./swarm.ts";
 
 type Flags = {
   readonly [Name in "seed" | "without" | "seconds" | "from" | "family" | "mutant"]?: string;
@@ -13,6 +13,7 @@ export const backupUsage = `  --level backups --seed N [--without TROUBLE,...] [
   --level backups --mutant NAME                                     show how a mutant dies ("all": each)
     troubles: ${troubles.join(", ")}
     the family switchovers has handovers in place of restores, recoveries and promotions
+    the family defaults has no --lineage or --schedule, plain has no archive, and upgrades begins without IDs
     mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
 
 /** Why the flags would not test what they ask for, or undefined. */
@@ -20,7 +21,7 @@ export function backupFlagProblem({ seed, family, without, mutant }: Flags): str
   const named = [seed?.split("/").slice(0, -1), family?.split("/"), without?.split(",")].flat();
   const unknown = named
     .filter(Boolean)
-    .find((name) => ![...troubles, "switchovers"].includes(name ?? ""));
+    .find((name) => ![...troubles, ...families].some((it) => it === name));
   if (unknown !== undefined) return `level backups has no trouble "${unknown}": see --help`;
   if (mutant === undefined || mutant === "all" || mutantsNamed(mutant).length > 0) return undefined;
   return `level backups has no mutant "${mutant}": see --help`;

@@ -2,13 +2,18 @@
 
 import { parseOptions } from "../../../rigs/backup-options.ts";
 import { runArchiver } from "../../../src/backup/archiver/archiver.ts";
+import { archiveWithDefaultLineage } from "../../../src/backup/archiver/default-lineage.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { handOver } from "../../../src/backup/handover/hand-over.ts";
 import { reopen } from "../../../src/backup/handover/reopen.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
-import type { JobOptions } from "../../../src/backup/options.ts";
+import {
+  type ArchiveOptions,
+  type JobOptions,
+  unknownLineage,
+} from "../../../src/backup/options.ts";
 import { failureReport } from "../../../src/backup/report.ts";
 import type { RestoreMachine } from "../../../src/backup/restore/member.ts";
 import { restore } from "../../../src/backup/restore/restore.ts";
@@ -109,7 +114,11 @@ export class Program extends Actor {
   }
 
   #run(o: JobOptions, job: Job): Promise<JobReport> {
-    if (o.kind === "archive") return runArchiver(o, job, () => {});
+    const archive = (o: ArchiveOptions, job: Job) => runArchiver(o, job, () => {});
+    if (o.kind === "archive")
+      return o.lineage === unknownLineage
+        ? archiveWithDefaultLineage(o, job, archive)
+        : archive(o, job);
     if (o.kind === "save") return save(o, job, this.#machine());
     if (o.kind === "restore") return restore(o, job, this.#machine());
     if (o.kind === "standby") return standby(o, job, this.#machine());

@@ -42,6 +42,8 @@ async function plot(scene: Scene): Promise<void> {
     world.count(`trouble: ${name}`);
     return act();
   };
+  if (swarm.upgradeMs > 0 && swarm.upgradeMs < swarm.troubleMs)
+    world.after(swarm.upgradeMs, undefined, () => stage.upgrade());
   await Promise.all([
     ...passing.map((it) => repeat(it[0], 15_000 + 8000 * passing.length, () => happen(it))),
     repeat("turns", 30_000, (random) => turns.length > 0 && happen(random.pick(turns))),

@@ -33,6 +33,11 @@ export class Scene {
     this.storage = new Storage(this);
   }
 
+  /** Whether members that start now are of a release that has IDs. */
+  get hasIds(): boolean {
+    return this.world.elapsedMs >= this.swarm.upgradeMs;
+  }
+
   /** A number that nothing else in this scene has. */
   unique(): number {
     return ++this.#numbers;

@@ -9,6 +9,11 @@ export const troubles = [
 ] as const;
 export type Trouble = (typeof troubles)[number];
 
+/** A seed can name these beside its troubles. */
+export const families = ["switchovers", "defaults", "plain", "upgrades"] as const;
+
+const ofArchives: readonly Trouble[] = ["lost-holds", "two-archivers", "keys", "promotions"];
+
 /** The longest pause between two rounds of upkeep on a cluster that is written to. */
 export const roundMs = 160_000;
 
@@ -35,6 +40,12 @@ export interface Swarm {
   readonly pageKeys: number;
   /** How long the troubles last. */
   readonly troubleMs: number;
+  /** Programs get no lineage, no ancestors and no schedule. */
+  readonly hasDefaults: boolean;
+  /** Otherwise there are only scheduled backups. */
+  readonly isArchived: boolean;
+  /** Until then, the members are of a release without IDs. */
+  readonly upgradeMs: number;
 }
 
 /** A seed such as `clocks/twins/7` has those troubles for sure. Leaving one out changes no other draw. */
@@ -45,22 +56,32 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
   const members = random.pick([1, 3] as const);
   const hasSwitchovers = seed.split("/").includes("switchovers");
   // A standby that cannot read the log does not answer, so the handover would wait for a person.
-  const left = hasSwitchovers ? [...without, "damage", "loss", "keys"] : without;
+  const left = hasSwitchovers ? [...without, "damage", "loss", "keys"] : [...without];
+  const setUp = random.fork("set-up");
+  const isOf = (family: (typeof families)[number]): boolean =>
+    seed.split("/").includes(family) && !without.includes(family);
+  const needsArchive = hasSwitchovers || ofArchives.some((it) => seed.split("/").includes(it));
+  const isArchived = !isOf("plain") || needsArchive;
+  if (!isArchived) left.push(...ofArchives);
   return {
     troubles: new Set(drawn.filter((it) => !left.includes(it))),
     hasSwitchovers,
     members,
     isOneMachine: random.chance(30) && members === 1,
     isEncrypted: random.chance(30) || drawn.includes("keys"),
-    hasStandby: (random.chance(35) || drawn.includes("promotions")) && !hasSwitchovers,
+    hasStandby:
+      (random.chance(35) || drawn.includes("promotions")) && !hasSwitchovers && isArchived,
     hasProofs: random.chance(20),
     intervalMs: random.pick([2000, 5000]),
     windowMs: random.pick([120_000, 240_000, 86_400_000]),
-    saveEveryMs: random.pick([0, 20_000, 60_000]),
+    saveEveryMs: random.pick([isArchived ? 0 : 8000, 20_000, 60_000]),
     keepLast: random.between(1, 3),
     maxAgeMs: random.pick([60_000, 180_000]),
     writeEveryMs: random.pick([400, 1500, 6000]),
     pageKeys: random.pick([10, 1000]),
     troubleMs: random.pick([120_000, 200_000, 400_000]),
+    isArchived,
+    hasDefaults: isOf("defaults"),
+    upgradeMs: isOf("upgrades") ? setUp.pick([45_000, 100_000, 86_400_000]) : 0,
   };
 }

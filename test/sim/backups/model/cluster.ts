@@ -1,8 +1,9 @@
 // A cluster during one life: its members, its elections, and clients that write and log in.
 
 import { type Entry, EntryType } from "../../../../src/core/raft/index.ts";
-import { EtcdError, quoinpb, rpcpb } from "../../../../src/proto/index.ts";
+import { EtcdError, membershippb, quoinpb, rpcpb } from "../../../../src/proto/index.ts";
 import { nextHandover } from "../../../../src/server/apply/handover.ts";
+import { claimOf, idOf, nextIdentity } from "../../../../src/server/apply/identity.ts";
 import type { SimRandom } from "../../random.ts";
 import type { Scene } from "../scene.ts";
 import type { Actor } from "../world.ts";
@@ -152,6 +153,21 @@ export class Cluster {
     this.#commit({ authenticate: { name: "root", password: "", simpleToken: "token" } });
   }
 
+  /** A member that has started publishes its attributes and its claim. That entry is sent empty too. */
+  #publish(): void {
+    const { life, scene } = this;
+    const [index, { revision }] = [life.log.length, life.last];
+    const before = { index, revision, hasServed: life.hasServedAt(index) };
+    const own = life.identityAt(index);
+    const identity = scene.hasIds ? claimOf(own, idOf(BigInt(scene.unique())), before) : undefined;
+    const record = identity && nextIdentity(own, identity, before);
+    if (record?.id !== own?.id) scene.world.note(`${life}`, `has the ID ${JSON.stringify(record)}`);
+    life.identities.push({ index: index + 1, record });
+    this.#commit({
+      clusterMemberAttrSet: membershippb.newClusterMemberAttrSetRequest({ identity }),
+    });
+  }
+
   #commit(request: Partial<rpcpb.InternalRaftRequest> | undefined): void {
     const { life, scene, term } = this;
     const header = rpcpb.newRequestHeader({ id: BigInt(scene.unique()) });
@@ -185,8 +201,9 @@ export class Cluster {
       this.term++;
       this.leader.run?.catchUp();
       this.#commit(undefined);
-      // A member that has started publishes its attributes, which are sent empty too.
-      if (this.life.last.write === undefined || this.#random.chance(50)) this.#logIn();
+      const { life, scene } = this;
+      const isUpgraded = scene.hasIds && !life.identityAt(life.log.length)?.id;
+      if (life.last.write === undefined || isUpgraded || this.#random.chance(50)) this.#publish();
     });
   }
 

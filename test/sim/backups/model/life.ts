@@ -59,6 +59,7 @@ export interface Image extends Content {
   /** The revision after the last bump by a reopening. */
   readonly compactRevision: number;
   readonly handover: quoinpb.Handover;
+  readonly identity: quoinpb.Identity | undefined;
 }
 
 export type Birth = "empty" | "restore" | "recovery" | "rollback";
@@ -82,6 +83,10 @@ export class Life {
   states: State[] = [];
   /** Every record of a handover that it has had. */
   readonly handovers: quoinpb.Handover[] = [];
+  /** The record of its ID after each publication. The one at index 0 is what a restore has left. */
+  identities: { readonly index: number; readonly record: quoinpb.Identity | undefined }[] = [];
+  /** The endpoints of its members. */
+  endpoints: readonly string[] = [];
 
   constructor(id: number, owner: Owner, birth: Birth, parent: Life | undefined, startMs: number) {
     this.id = id;
@@ -107,6 +112,14 @@ export class Life {
 
   handoverAt(index: number): quoinpb.Handover {
     return this.handovers.findLast((it) => it.index <= index) ?? quoinpb.newHandover();
+  }
+
+  identityAt(index: number): quoinpb.Identity | undefined {
+    return this.identities.findLast((it) => it.index <= index)?.record;
+  }
+
+  hasServedAt(index: number): boolean {
+    return this.identities.some((it) => it.index > 0 && it.index <= index);
   }
 
   atIndex(index: number): State {

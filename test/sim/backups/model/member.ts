@@ -110,7 +110,10 @@ export class MemberRun extends Actor {
       }),
       state: live(
         { handover: () => this.#handover },
-        { kv: live({ revision: () => this.#header().revision }), backend: { meta: {} } },
+        {
+          kv: live({ revision: () => this.#header().revision }),
+          backend: { meta: live({ identity: () => this.#identity }) },
+        },
       ),
       rounds: { wait: (done: () => void) => this.#readIndex(done) },
       measures: {},
@@ -204,8 +207,36 @@ export class MemberRun extends Actor {
   memberList(): object {
     const { members } = this.#cluster;
     return {
-      members: members.map(({ id, endpoint }) => ({ id, name: endpoint, clientURLs: [endpoint] })),
+      members: members.map(({ id, endpoint }) => ({
+        id,
+        name: endpoint,
+        clientURLs: [endpoint],
+        peerURLs: [`${endpoint}:2380`],
+      })),
     };
+  }
+
+  /** A member of a new cluster takes no calls before the first publication. */
+  get isServing(): boolean {
+    return !this.isDead && this.#cluster.life.hasServedAt(this.#member.folder.applied);
+  }
+
+  /** The revisions from before its life count as compacted. */
+  hashKv(revision: number): object {
+    const [header, compactRevision] = [this.#header(), this.#compactRevision];
+    if (revision > header.revision) throw new EtcdError("FutureRev");
+    const state = this.#cluster.life.at(revision || header.revision);
+    if (state === undefined || state.revision < compactRevision) throw new EtcdError("Compacted");
+    return { header, hash: state.hash, compactRevision };
+  }
+
+  get #compactRevision(): number {
+    const [{ states }, { applied }] = [this.#cluster.life, this.#member.folder];
+    return states.findLast((it, at) => at > 0 && it.index <= applied && !it.write)?.revision ?? 0;
+  }
+
+  get #identity(): quoinpb.Identity | undefined {
+    return this.#cluster.life.identityAt(this.#member.folder.applied);
   }
 
   get #handover(): quoinpb.Handover {
@@ -261,18 +292,21 @@ export class MemberRun extends Actor {
     const { hash, revision } = life.atIndex(index);
     const term = life.log[index - 1]?.term ?? 0;
     const hashes = life.states.flatMap((it) => (it.revision <= revision ? it.hash : []));
-    const bump = life.states.findLast((it, at) => at > 0 && it.index <= index && !it.write);
-    const compactRevision = bump?.revision ?? 0;
+    const [compactRevision, identity] = [this.#compactRevision, this.#identity];
     const image = {
       ...{ life: life.id, hash, revision, index, term, hashes, takenMs: this.world.nowMs },
-      ...{ compactRevision, handover: this.#handover },
+      ...{ compactRevision, handover: this.#handover, identity },
     };
-    const { checksum, prior } = (await this.archive.positionOfView(index)) ?? {};
+    // An older release sends the position only if an archive knows its data.
+    const hasPosition = identity !== undefined || held.length + past.length > 0;
+    const { checksum, prior } = (hasPosition && (await this.archive.positionOfView(index))) || {};
     const always = { revision, index, term, "compact-revision": compactRevision, "hash-kv": hash };
     const known = {
       "time-ms": this.wallMs(),
       checksum,
       prior,
+      id: identity?.id,
+      keys: identity && hashes.length,
       histories: `${held}`,
       past: `${past}`,
     };

@@ -50,7 +50,7 @@ function call<T>(
     const deadline =
       timeoutMs && world.after(timeoutMs, program, () => fail(deadlineExceeded(endpoint)));
     signal?.addEventListener("abort", abort);
-    if (run === undefined || run.isDead) return drop();
+    if (!run?.isServing) return drop();
     run.calls.add(drop);
     run
       .whenReachable()
@@ -70,6 +70,8 @@ export class Client {
   readonly maintenance = {
     status: (endpoint: string, options: Omit<CallOptions, "endpoint">) =>
       call({ ...options, endpoint }, (run) => run.status()),
+    hashKv: (endpoint: string, revision: number, options: Omit<CallOptions, "endpoint">) =>
+      call({ ...options, endpoint }, (run) => run.hashKv(revision)),
     async *snapshot(options: CallOptions & { onTrailers(trailers: Map<string, string>): void }) {
       const { pieces, trailers } = await call(options, (run) => run.snapshot());
       yield* pieces;

@@ -24,6 +24,8 @@ export interface Restored extends Content {
   readonly life: number;
   readonly bump: number;
   readonly past: readonly string[];
+  /** Of the base. The archived log has no publications. */
+  readonly identity: Image["identity"];
 }
 
 interface NewMember {
@@ -32,9 +34,9 @@ interface NewMember {
   readonly past?: readonly string[];
 }
 
-function publish({ hash, revision, life }: Image, how: NewMember): { revision: number } {
+function publish({ hash, revision, life, identity }: Image, how: NewMember): { revision: number } {
   const { dataDir, revisionBump: bump = 0, past = [] } = how;
-  const restored: Restored = { hash, revision, life, bump, past };
+  const restored: Restored = { hash, revision, life, bump, past, identity };
   running().scene.files.write(`${dataDir}/member/data`, JSON.stringify(restored));
   return { revision: revision + bump };
 }

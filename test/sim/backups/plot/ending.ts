@@ -18,12 +18,26 @@ export async function checkEnding(stage: Stage): Promise<void> {
   site.cluster.startAll();
   stage.standby?.giveKeys();
   await world.sleep(15_000);
-  await checkHealing(stage);
+  await (swarm.isArchived ? checkHealing(stage) : checkLastBackup(stage));
   await checkStandby(stage);
   if (swarm.windowMs > 120_000 || !world.random.fork("ending").chance(30)) return;
   const restMs = 5 * Math.max(swarm.windowMs, swarm.maxAgeMs);
   await world.sleep(Math.max(0, calmMs + restMs - world.nowMs));
   checkBound(scene, site.life, restMs);
+}
+
+/** A restore gives the backup that was just taken, or the save has warned of its refusal. */
+async function checkLastBackup({ scene, site, restores }: Stage): Promise<void> {
+  const fail = (how: string): void => scene.world.fail("a save tells what a restore does", how);
+  site.cluster.write();
+  const { last } = site.life;
+  const saved = await site.save().ended;
+  if (saved?.outcome !== "Succeeded") return fail(`the last save says: ${saved?.message}`);
+  const attempt = await restores.run({ name: site.owner.name, target: { kind: "newest" } });
+  const { restored, report } = attempt as Attempt;
+  if (restored && site.life.had(restored) && restored.revision >= last.revision) return;
+  if (report.reason !== "AmbiguousSource" || !saved.warning?.includes("would now refuse"))
+    fail(`the save says "${saved.message}", and the restore "${report.message}"`);
 }
 
 /** Upkeep may need some rounds to find damage, so the first restores may fail. */

@@ -119,8 +119,9 @@ export class Restores {
   }
 
   drawTarget(name: string): Target {
-    const [{ claims, ledger, world }, random] = [this.#scene, this.#random];
-    const kind = random.pick(["newest", "time", "time", "time", "revision", "key"] as const);
+    const [{ claims, ledger, swarm, world }, random] = [this.#scene, this.#random];
+    const ofLog = swarm.isArchived ? (["time", "time", "time", "revision"] as const) : [];
+    const kind = random.pick(["newest", ...ofLog, "key"] as const);
     if (kind === "time") {
       const anyMs = world.nowMs - random.below(Math.min(world.elapsedMs, 300_000));
       return { kind, timeMs: (random.chance(85) && claims.drawTime(name, random)) || anyMs };

@@ -1,6 +1,7 @@
 // A cluster at its addresses, with what an operator runs for it: archivers and scheduled backups.
 
 import type { ArchiverStatus } from "../../../../src/backup/archive-types.ts";
+import { childOf } from "../../../../src/storage/backend/identity.ts";
 import { Cluster } from "../model/cluster.ts";
 import { type Birth, type Content, Life, type Owner } from "../model/life.ts";
 import type { Folder } from "../model/member.ts";
@@ -10,7 +11,7 @@ import type { Scene } from "../scene.ts";
 import type { Keys } from "./keys.ts";
 
 /** The data folders of all members at one moment. */
-export interface Copy extends Pick<Life, "log" | "states"> {
+export interface Copy extends Pick<Life, "log" | "states" | "identities"> {
   readonly of: Cluster;
   readonly folders: readonly Folder[];
 }
@@ -45,7 +46,7 @@ export class Site {
       (_, at) => `http://${host}-${at}`,
     );
     this.cluster = this.#begin(seed, 1n);
-    void this.#supervise();
+    if (scene.swarm.isArchived) void this.#supervise();
     if (scene.swarm.saveEveryMs > 0) void this.#schedule();
   }
 
@@ -69,7 +70,13 @@ export class Site {
     const { cluster, life } = this;
     if (cluster.runs.length < cluster.members.length) return undefined;
     const folders = cluster.runs.map((run) => run.copyFolder());
-    return { of: cluster, folders, log: [...life.log], states: [...life.states] };
+    return {
+      of: cluster,
+      folders,
+      log: [...life.log],
+      states: [...life.states],
+      identities: [...life.identities],
+    };
   }
 
   /** Other data takes the place of the cluster's. The archivers go on running. */
@@ -98,7 +105,7 @@ export class Site {
         `--interval=${intervalMs}ms`,
         `--window=${windowMs}ms`,
       ],
-      env: { BACKUP_ANCESTORS: this.owner.ancestors.join() },
+      env: this.#env,
       onStatus: (status: ArchiverStatus, by) => {
         if (slot === 0) this.status = status;
         scene.claims.add(status, by, key);
@@ -108,26 +115,33 @@ export class Site {
     return archiver;
   }
 
-  save(): void {
+  save(): Program {
     const scene = this.#scene;
+    const { isArchived, hasDefaults, windowMs } = scene.swarm;
     const job = new Program(scene, {
       name: "save",
       clock: scene.clocks.of("job"),
       args: ["save", ...this.#flags(this.#keys.current), `--backup=ops/b${scene.unique()}`],
       env: {
-        BACKUP_ANCESTORS: this.owner.ancestors.join(),
-        BACKUP_ARCHIVE_WINDOW: `${scene.swarm.windowMs}ms`,
+        ...this.#env,
+        ...(isArchived && !hasDefaults && { BACKUP_ARCHIVE_WINDOW: `${windowMs}ms` }),
       },
     });
     this.saves.add(job);
     void job.ended.then(() => this.saves.delete(job));
+    return job;
+  }
+
+  get #env(): Record<string, string> {
+    return this.#scene.swarm.hasDefaults ? {} : { BACKUP_ANCESTORS: this.owner.ancestors.join() };
   }
 
   #flags(key: number | undefined): string[] {
-    const { keepLast, maxAgeMs, hasProofs } = this.#scene.swarm;
+    const { keepLast, maxAgeMs, hasProofs, hasDefaults } = this.#scene.swarm;
     const { name, lineage } = this.owner;
     return [
-      ...[...this.connectionFlags, `--lineage=${lineage}`, `--schedule=${name}-often`],
+      ...this.connectionFlags,
+      ...(hasDefaults ? [] : [`--lineage=${lineage}`, `--schedule=${name}-often`]),
       ...["--compression=none", "--scratch-dir=/scratch"],
       ...[`--keep-last=${keepLast}`, `--max-age=${maxAgeMs}ms`],
       `--verify=${hasProofs ? "Restore" : "Checksum"}`,
@@ -160,8 +174,9 @@ export class Site {
       const life = new Life(lives.length, this.owner, birth, parent, world.nowMs);
       const { hash, revision } = first;
       life.states = [{ hash, revision, life, index: 0, atMs: world.nowMs }];
+      life.endpoints = this.#endpoints;
       lives.push(life);
-      const whose = `${this.owner.name}, lineage ${this.owner.lineage} [${this.owner.ancestors}]`;
+      const whose = `${this.owner.name} at ${this.#endpoints[0]}, lineage ${this.owner.lineage} [${this.owner.ancestors}]`;
       world.note("plot", `${life} of ${whose}: ${birth} from ${parent} at revision ${revision}`);
       world.count(`life: ${birth}`);
       return life;
@@ -176,7 +191,7 @@ export class Site {
     if (seed.birth === "empty")
       return start(born("empty", undefined, { hash: scene.unique(), revision: 1 }), () => ({}));
     if (seed.birth === "restore") {
-      const { hash, revision, bump, past, life: ofBase } = seed.restored;
+      const { hash, revision, bump, past, identity, life: ofBase } = seed.restored;
       const base = lives[ofBase] as Life;
       const parent = lives.findLast((it) => it.at(revision)?.life === it && it.had(seed.restored));
       const life = born("restore", base.had(seed.restored) ? base : parent, {
@@ -184,18 +199,21 @@ export class Site {
         revision: revision + bump,
       });
       life.isOfArchive = seed.isOfArchive;
+      if (scene.hasIds) life.identities = [{ index: 0, record: childOf(identity, revision) }];
       return start(life, () => ({ past }));
     }
-    const { of, log, states, folders } = seed.copy;
+    const { of, log, states, identities, folders } = seed.copy;
     const last = states.at(-1) as Content;
     if (seed.birth === "rollback") {
-      const life = Object.assign(born("rollback", of.life, last), { log, states });
+      const life = Object.assign(born("rollback", of.life, last), { log, states, identities });
       return start(life, (at) => folders[at] as Folder);
     }
     // A recovery keeps one member's log, ends its holds, and raises the revision.
     const life = born("recovery", of.life, { ...last, revision: last.revision + 1_000_000 });
     const [{ held, past }] = folders as [Folder];
     life.log = log;
+    const record = childOf(identities.at(-1)?.record, last.revision);
+    if (scene.hasIds) life.identities = [{ index: 0, record }];
     return start(life, () => ({
       applied: log.length,
       begin: log.length,

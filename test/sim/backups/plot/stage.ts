@@ -56,6 +56,16 @@ export class Stage {
     };
   }
 
+  upgrade(): void {
+    this.scene.world.note("plot", "upgrades the members");
+    for (const { cluster } of this.sites) {
+      for (const member of cluster.members.filter(({ run }) => run)) {
+        cluster.kill(member);
+        cluster.start(member);
+      }
+    }
+  }
+
   /** A new standby on an empty volume follows the application's site. */
   renewStandby(): void {
     this.standby?.end();
