@@ -62,14 +62,12 @@ function assertChild(
   );
 }
 
-test("each restore and recovery makes the ID a parent", { skip }, async (t) => {
+test("each recovery makes the ID a parent", { skip }, async (t) => {
   const { folder, member } = await setUp(t, 1);
   const first = await recordOf(await restart(member));
   assert.deepEqual([first.parents, first.parentRevision, first.isLate], [[], 0, false]);
   using client = member.client();
   await client.kv.put("k", "v");
-  const file = join(folder, "snapshot.db");
-  await saveSnapshot(member, file);
   await restart(member, { program: released(folder, releaseBeforeIdentity) });
   assert.deepEqual(await recordOf(await restart(member)), first);
 
@@ -94,7 +92,15 @@ test("each restore and recovery makes the ID a parent", { skip }, async (t) => {
     assertChild(child, parent, 2);
     parent = child;
   }
+});
 
+test("each restore makes the ID a parent", { skip }, async (t) => {
+  const { folder, member } = await setUp(t, 1);
+  const first = await recordOf(await restart(member));
+  using client = member.client();
+  await client.kv.put("k", "v");
+  const file = join(folder, "snapshot.db");
+  await saveSnapshot(member, file);
   for (const [tool, etcdRuns] of [
     ["quoin", false],
     ["etcd", false],
@@ -104,7 +110,8 @@ test("each restore and recovery makes the ID a parent", { skip }, async (t) => {
     rmSync(member.dataDir, { recursive: true });
     await restoreMember(member, [member], file, tool, "--bump-revision=100", "--mark-compacted");
     if (etcdRuns) await (await restart(member, { program: etcd()! })).stop();
-    assertChild(await recordOf(await restart(member)), first, etcdRuns ? 0 : 2, etcdRuns);
+    await restart(member, { flags: ["--quoin-convert-data-dir"] });
+    assertChild(await recordOf(member), first, etcdRuns ? 0 : 2, etcdRuns);
   }
 });
 

@@ -1,8 +1,8 @@
 /**
  * Implements --force-new-cluster. The member keeps its data, its member ID and the cluster ID. It appends
- * entries that give the data a new ID and remove all other members.
- * Members that join or return later see these entries.
- * While an old member may still run, `quoin util force-new` is safer because it assigns new IDs.
+ * entries that give the data a new ID and remove all other members. Members that join or return
+ * later see these entries. While an old member may still run, `quoin util force-new` is safer
+ * because it assigns new IDs.
  *
  * See src/server/DESIGN.md#recovering-from-a-lost-quorum for the differences from etcd.
  * Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot.

@@ -284,8 +284,10 @@ export async function openReceived(
   await swapEngineDir(p.disk, snapDir, at);
   const backend = await openBackend(o, p, dir);
   // etcd and older releases send no record of the ID, or an outdated one.
-  if (identity && identity.index > (backend.meta.identity?.index ?? -1))
+  if (identity && identity.index > (backend.meta.identity?.index ?? -1)) {
     backend.setMeta({ identity });
+    backend.commit();
+  }
   hit = p.faults.hit("applyAfterOpenSnapshot");
   if (hit !== undefined) await hit;
   // Only this one, because another transfer may be writing its temporary files.

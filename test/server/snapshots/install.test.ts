@@ -298,6 +298,19 @@ test("Quoin's snapshot is loaded while it arrives, and the next start finishes i
   );
 });
 
+test("a member keeps its ID if the snapshot has an older record", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, settings);
+  const { behind, back } = await withOneBehind(cluster);
+  const identity = { ...behind.state.backend.meta.identity!, id: "newer", index: 10_000 };
+  behind.state.backend.setMeta({ identity });
+  back();
+  await until("the last put", async () => (await get(behind, "k0", true)) === "v59");
+  const source = await behind.reads.snapshot();
+  await source.release();
+  assert.equal(source.id, "newer");
+});
+
 test("an install leaves the files of another transfer alone", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path, settings);
