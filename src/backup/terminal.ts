@@ -99,7 +99,8 @@ export class Terminal {
       pruned &&
         `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. It leaves alone the backups of other schedules, and those without one. ${pruned.problem ?? ""}`,
       warning && !message.includes(warning) && `Warning: ${warning}`,
-      restored && "Start etcd with this --data-dir, and with the member's name and URLs.",
+      restored &&
+        "Start `quoin server` with this --data-dir, and with the member's name and URLs. The original etcd cannot open the folder.",
     ];
     this.#out.text(listing ?? lines.map((it) => (it ? `${plain(it).trimEnd()}\n` : "")).join(""));
   }

@@ -96,10 +96,10 @@ export const backupCommands = {
   restore: {
     use: "restore URL --data-dir DIR",
     short: "Create a member's data from a backup or the archive",
-    about: `The member belongs to a new cluster. For several members, run it once for each, with the same absolute target. URL may also be one backup's, as \`save\` prints it.\n${aboutAccess}`,
+    about: `The member belongs to a new cluster. For several members, run it once for each, with the same absolute target. URL may also be one backup's, as \`save\` prints it.\nOnly Quoin opens the folder, even if the backup is of etcd. To restore for etcd, unpack the backup's file and give it to etcd's own \`etcdutl snapshot restore\`.\n${aboutAccess}`,
     examples: [
       [
-        "Restore the newest state. Then start it with: etcd --data-dir restored",
+        "Restore the newest state. Then start it with: quoin server --data-dir restored",
         "quoin backup restore ./backups --data-dir restored",
       ],
       [
@@ -272,7 +272,7 @@ export const backupCommands = {
   pull: {
     use: "pull --data-dir DIR",
     short: "Create a member's data straight from a running etcd or Quoin",
-    about: `The source needs a quorum. Writes after its snapshot are not copied.\n${aboutAccess}`,
+    about: `The source needs a quorum. Writes after its snapshot are not copied. Only Quoin opens the folder.\n${aboutAccess}`,
     examples: [
       ["Copy the cluster that etcdctl would reach", "quoin backup pull --data-dir copy"],
       ["Keep its revision", "quoin backup pull --data-dir exact --bump-revision 0"],

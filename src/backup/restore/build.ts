@@ -13,6 +13,7 @@ export async function build(
   uri: string,
   stream: AsyncIterable<Uint8Array>,
   past: readonly string[] = [],
+  beforePublishing?: (dir: string) => Promise<void>,
 ): Promise<{ readonly revision: number }> {
   try {
     return await restoreSnapshot({
@@ -21,6 +22,7 @@ export async function build(
       path: uri,
       stream,
       past,
+      beforePublishing,
       dataDir: o.dataDir,
       name: o.name,
       initialCluster: o.initialCluster,

@@ -1,6 +1,5 @@
 /** The member that a restore or a standby creates: its identity, its access, and what its folder holds already. */
 import { createHash } from "node:crypto";
-import { readFile, writeFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { bootstrapCluster, parseInitialCluster } from "../../core/membership/index.ts";
 import { hexId } from "../../core/types.ts";
@@ -8,13 +7,14 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { type RestoredAccess, SnapshotError } from "../../storage/snapshot/index.ts";
 import { readRecord } from "../catalog/records.ts";
-import { BackupError, codeOf } from "../errors.ts";
+import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { RestoreJobOptions, SeedOptions } from "../options.ts";
 import type { JobReport } from "../types.ts";
 import type { Machine } from "./machine.ts";
+import { isOtherSource, readReceipt } from "./receipt.ts";
 
-export type NewMember = Omit<RestoreJobOptions, "kind" | "sha256" | "skipHashCheck">;
+export type NewMember = Omit<RestoreJobOptions, "kind" | "skipHashCheck">;
 
 /** The identity and revision found in a data directory. Ids are hexadecimal. */
 interface FoundMember {
@@ -46,36 +46,9 @@ export async function removeBuildingFolders(o: SeedOptions, disk: Disk): Promise
   for (const dir of await buildingFolders(o, disk)) await disk.removeAll(dir);
 }
 
-/** What a replay reached. The data cannot tell that, and a rerun must report it. */
-interface Receipt extends Pick<JobReport, "manifest" | "reached" | "handover"> {
-  /** As it was asked for. */
-  readonly target: NewMember["target"];
-}
-
-const receiptName = "replayed.json";
-
-/** `dir` is about to become the member's folder. */
-export const writeReceipt = (dir: string, receipt: Receipt): Promise<void> =>
-  writeFile(`${dir}/${receiptName}`, JSON.stringify(receipt), { flush: true });
-
-/** Empty if no log was replayed. Rejects with AlreadyExists if it cannot tell. */
-async function readReceipt(dir: string): Promise<Partial<Receipt>> {
-  const path = `${dir}/${receiptName}`;
-  try {
-    return { ...JSON.parse(await readFile(path, "utf8")) };
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return {};
-    throw new BackupError(
-      "AlreadyExists",
-      `${dir} is restored already, but ${path}, which says to what state, cannot be read ` +
-        `(${messageOf(error)}). Nothing was changed; make it readable, or give the restore an empty folder.`,
-    );
-  }
-}
-
 /**
  * The report for data that an earlier run restored, if there is any. Its backup may be gone, or no longer
- * the newest. Rejects with AlreadyExists for other data, and for that of another target.
+ * the newest. Rejects with AlreadyExists for other data, and for that of another target or source.
  */
 export async function earlierRestore(
   o: NewMember,
@@ -85,27 +58,43 @@ export async function earlierRestore(
   const found = await finishedMember(o, identityOf(o), machine);
   if (found === undefined) return undefined;
   const receipt = await readReceipt(`${o.dataDir}/${memberName}`);
-  const { manifest: base, reached, target, handover } = receipt;
-  if (!isDeepStrictEqual(target, o.target)) {
-    throw new BackupError(
+  const { manifest: base, reached, target, handover } = receipt ?? {};
+  const holds = `${o.dataDir} holds member ${o.name} of this token already`;
+  const refusal = (what: string): BackupError =>
+    new BackupError(
       "AlreadyExists",
-      `${o.dataDir} holds member ${o.name} of this token already, restored ` +
-        `${reached ? `to the state of ${reached.time}` : "from a backup"}. That was another target. ` +
-        "It was left as it is and nothing was restored; give the restore an empty folder.",
+      `${holds}, ${what}. It was left as it is and nothing was restored; give the restore an empty folder.`,
     );
+  if (!isDeepStrictEqual(target, o.target)) {
+    const how = reached ? `to the state of ${reached.time}` : "from a backup";
+    throw refusal(`restored ${how}. That was another target`);
   }
-  if (!o.isDryRun) await removeBuildingFolders(o, machine.disk);
   const key = base?.key ?? (typeof o.source === "string" ? o.source : undefined);
-  const record = base || key === undefined ? undefined : await readRecord(job.destination, key);
+  const uri = receipt?.uri ?? (key && uriOf(job.destination, key));
+  // A standby keeps its folder when its flags change.
+  const isRestore = !("promoteFile" in o);
+  if (isRestore && receipt !== undefined && isOtherSource(receipt, o, job)) {
+    const log = reached ? ` and the log up to ${reached.time}` : "";
+    throw refusal(`restored from ${uri}${log}. That was another source or checksum`);
+  }
+  const record = receipt || key === undefined ? undefined : await readRecord(job.destination, key);
   const manifest = record?.kind === "manifest" ? record.manifest : base;
+  const isUnproven = isRestore && receipt === undefined;
+  if (isUnproven && found.revision < Math.max(manifest?.revision ?? 0, o.revisionBump))
+    throw refusal(`at revision ${found.revision}. This restore would give a higher revision`);
+  if (!o.isDryRun) await removeBuildingFolders(o, machine.disk);
   return {
     outcome: "Succeeded",
     message:
-      `${o.dataDir} holds member ${o.name} of this token already, at revision ${found.revision}. ` +
+      `${holds}, at revision ${found.revision}. ` +
       (reached ? `It was restored to the state of ${reached.time}. ` : "") +
       "Nothing was changed. To restore anew, use an empty folder.",
     ...(manifest && { manifest }),
-    ...(key !== undefined && { uri: uriOf(job.destination, key) }),
+    ...(uri && { uri }),
+    ...(isUnproven && {
+      warning:
+        "The folder does not record its source, so it may hold other data than was asked for.",
+    }),
     ...(reached && { reached }),
     ...(handover && { handover }),
     restored: { ...found, found: true },

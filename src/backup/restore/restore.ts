@@ -16,6 +16,7 @@ import {
   type RestoreMachine,
   removeBuildingFolders,
 } from "./member.ts";
+import { writeReceipt } from "./receipt.ts";
 import { restoreFromArchive } from "./replay/finish.ts";
 import { findSource } from "./source.ts";
 
@@ -61,10 +62,15 @@ export async function restore(
   );
   const { revision } = await steps.run("restore", async () => {
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
-    const stream = fetchSnapshot(job, "download", object, (fetched) =>
-      manifest === undefined ? assertPlain(o, fetched, uri) : assertMatches(fetched, manifest, uri),
+    let sha256 = "";
+    const stream = fetchSnapshot(job, "download", object, (fetched) => {
+      sha256 = fetched.sha256;
+      if (manifest === undefined) assertPlain(o, fetched, uri);
+      else assertMatches(fetched, manifest, uri);
+    });
+    return await build({ ...o, revisionBump }, job, machine, uri, stream, past, (dir) =>
+      writeReceipt(dir, o, job, { uri, sha256, ...(manifest && { manifest }) }),
     );
-    return await build({ ...o, revisionBump }, job, machine, uri, stream, past);
   });
   await disk.syncDir(volume);
   const bump = revisionBump > 0 ? ` (${revisionBump} added)` : "";

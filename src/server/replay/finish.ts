@@ -42,8 +42,8 @@ export function finishReplay(
 async function makeEngine(
   machine: Machine,
   o: ReplayOptions,
-  { revisionBump = 0, access, beforePublishing }: FinishOptions,
-  { dir, scratchDir, members, applied }: NewEngine,
+  { revisionBump = 0, access }: FinishOptions,
+  { dir, members, applied }: NewEngine,
 ): Promise<BackendMeta> {
   const v2Index = await findV2Index(machine.state);
   const history = await machine.retire();
@@ -64,7 +64,6 @@ async function makeEngine(
   }
   assert(history.rowCount === backend.meta.rows, "the key index and the engine have other rows");
   await saveHistory(o.disk, dir, history, backend.meta, o.signal);
-  await beforePublishing?.(scratchDir);
   return backend.meta;
 }
 

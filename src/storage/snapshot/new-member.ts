@@ -171,6 +171,7 @@ async function build(
     confState: confStateOf(cluster),
   };
   const meta = await source.make({ dir: `${snapDir}/db`, scratchDir: building, members, applied });
+  await options.beforePublishing?.(building);
   await saveLog(options, cluster, walBuilding, snapDir);
   if (options.past?.length) await writePast(disk, snapDir, options.past);
   await disk.syncDir(snapDir);

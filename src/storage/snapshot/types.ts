@@ -47,6 +47,8 @@ export interface NewMemberOptions {
   readonly past?: readonly string[] | undefined;
   /** This folder may lie in `dataDir`. It is left alone. */
   readonly ignoredDir?: string;
+  /** May add files to `dir`, which then becomes `<dataDir>/member`. */
+  readonly beforePublishing?: ((dir: string) => Promise<void>) | undefined;
   /** Aborting ends the restore with the signal's reason; nothing is left behind. */
   readonly signal?: AbortSignal;
 }

@@ -22,8 +22,8 @@ import {
   type NewMember,
   type RestoreMachine,
   restoredAccess,
-  writeReceipt,
 } from "../member.ts";
+import { writeReceipt } from "../receipt.ts";
 import { assertChecksum } from "../source.ts";
 import { asArchiveError, discardReplay, openArchive } from "./open.ts";
 
@@ -99,7 +99,7 @@ export async function finishMember(
   const access = await restoredAccess(o, machine);
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access, past };
   const beforePublishing = (dir: string) =>
-    writeReceipt(dir, { manifest, reached, target: o.target, ...handover });
+    writeReceipt(dir, o, job, { manifest, uri, reached, ...handover });
   const { revision } = await job.steps.run("finish", () =>
     replay.finish({ ...how, beforePublishing }).catch((error: unknown) => {
       throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);

@@ -32,6 +32,7 @@ interface NewMember {
   readonly dataDir: string;
   readonly revisionBump?: number;
   readonly past?: readonly string[];
+  beforePublishing?(dir: string): Promise<void>;
 }
 
 function publish({ hash, revision, life, identity }: Image, how: NewMember): { revision: number } {
@@ -50,7 +51,9 @@ async function load(stream: AsyncIterable<Uint8Array>): Promise<Image> {
 export async function restoreSnapshot(
   o: NewMember & { readonly stream: AsyncIterable<Uint8Array> },
 ): Promise<{ revision: number }> {
-  return publish(await load(o.stream), o);
+  const image = await load(o.stream);
+  await o.beforePublishing?.(`${o.dataDir}/member`);
+  return publish(image, o);
 }
 
 /** A drill starts a server, so here it only loads the backup. */
@@ -157,9 +160,7 @@ export class Replay {
     running().scene.files.write(`${this.#dir}/record`, text);
   }
 
-  async finish(
-    how: NewMember & { beforePublishing?(dir: string): Promise<void> },
-  ): Promise<{ revision: number }> {
+  async finish(how: NewMember): Promise<{ revision: number }> {
     this.throwIfEnded();
     await how.beforePublishing?.(`${how.dataDir}/member`);
     running().scene.files.remove(this.#dir);
