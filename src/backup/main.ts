@@ -19,7 +19,7 @@ import { invalid, refusePrivateKeys } from "./flags/values.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import { formatListing } from "./look-up/list-result.ts";
-import { encodeReport, failureReport } from "./report.ts";
+import { encodeReport, failureReport, warningField } from "./report.ts";
 import { localMachine, runJob, variablesOf } from "./run.ts";
 import { openDestination, urlForms } from "./storage/destination.ts";
 import { Terminal } from "./terminal.ts";
@@ -91,6 +91,7 @@ class Session {
   readonly isText: boolean;
   readonly #env: NodeJS.ProcessEnv;
   readonly #terminal: Terminal | undefined;
+  #warnings: readonly string[] = [];
 
   /** `format` is the value of --output. */
   constructor(name: BackupCommandName | undefined, format: string, env: NodeJS.ProcessEnv) {
@@ -108,9 +109,15 @@ class Session {
     this.#env = env;
   }
 
+  /** Logs them at once, because a command may run for days. The JSON report repeats them. */
+  warn(warnings: readonly string[]): void {
+    this.#warnings = warnings;
+    for (const problem of warnings) this.logger.warn("check the command line", { problem });
+  }
+
   /** Returns the exit code. `listing` is printed in place of the report. */
   finish(report: JobReport, listing?: string, hint?: string): number {
-    const text = encodeReport(report);
+    const text = encodeReport({ ...report, ...warningField([report.warning, ...this.#warnings]) });
     if (this.#terminal) this.#terminal.result(report, listing, hint);
     else processOutput.text(listing ?? `${text}\n`);
     writeTermination(text, this.#env, this.logger);
@@ -140,6 +147,7 @@ async function runCommand(name: BackupCommandName, invocation: Invocation): Prom
   let job: Job | undefined;
   try {
     const options = optionsOf(name, invocation);
+    session.warn(options.warnings ?? []);
     if (options.kind === "pull") {
       const { pull } = await import("./restore/pull.ts");
       const context = { logger, signal, steps };

@@ -53,6 +53,8 @@ export interface KeepingOptions {
   readonly schedule?: string;
   /** Undefined when no rule is given. */
   readonly retention?: RetentionRules;
+  /** A rule was given without a value, so nobody knows what it would keep. */
+  readonly deletesNothing?: true;
   readonly lock?: { readonly mode: Lock["mode"]; readonly periodMs: number };
   readonly sweepAfterMs: number;
   /** How far back every second of the log archive stays restorable. */

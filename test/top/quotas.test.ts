@@ -54,6 +54,30 @@ test("a removal names the quota that differs only in its slashes", async () => {
   assert.match(await said("remove /blog/", [rule("/shop/")]), /see quota list/);
 });
 
+test("a size may have small letters, and one with two readings is refused by its cause", async () => {
+  const sizes = {
+    "100mb": 1e8,
+    "1g": 1e9,
+    "100mib": 100 * 2 ** 20,
+    "1.5kB": 1500,
+    "0.125M": 125e3,
+  };
+  for (const [text, bytes] of Object.entries(sizes)) {
+    const same = newRule({ prefix: fromLatin1("/a/"), bytes });
+    assert.match(await said(`set /a/ --bytes=${text}`, [same]), /^.*no key.*\n$/, text);
+  }
+  for (const [text, cause] of Object.entries({
+    "1.500MB": /thousands/,
+    "100.000": /thousands/,
+    "1,5GiB": /comma/,
+    "100m": /thousandths/,
+    "100Mb": /bits/,
+    "1G\r": /carriage return/,
+    $SIZE: /variable/,
+  }))
+    assert.match(await said(`set /a/ --bytes=${text}`), cause);
+});
+
 test("a missing prefix is refused, and terabytes are a size", async () => {
   assert.match(await said("remove"), /^name a prefix/);
   const old = newRule({ prefix: fromLatin1("/a/"), bytes: 2 ** 40 });

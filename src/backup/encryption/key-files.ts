@@ -5,6 +5,7 @@ import { Encrypter, identityToRecipient } from "age-encryption";
 import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/age-file.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readKeyText } from "../../lib/text.ts";
+import { slipIn } from "../../lib/typing-slips.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 
@@ -104,12 +105,17 @@ async function keysIn(flag: string, files: readonly string[]): Promise<GivenKey[
   return all;
 }
 
+function causeIn(key: string): string {
+  const slip = slipIn(key);
+  return slip === undefined ? "" : `. The key ${slip}`;
+}
+
 async function publicKeyOf([key, where]: GivenKey): Promise<string> {
   try {
     return await identityToRecipient(key);
   } catch {
     throw invalid(
-      `${where} is not a private key of age; use the line AGE-SECRET-KEY-... that age-keygen writes`,
+      `${where} is not a private key of age; use the line AGE-SECRET-KEY-... that age-keygen writes${causeIn(key)}`,
     );
   }
 }
@@ -121,7 +127,7 @@ function checked([key, where]: GivenKey): string {
   } catch {
     const fault = unsupported([key, where]) ?? `${where} is not a public key of age`;
     throw invalid(
-      `${fault}; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients`,
+      `${fault}; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients${causeIn(key)}`,
     );
   }
 }

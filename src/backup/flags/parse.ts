@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
+import { BackupError } from "../errors.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
 import { type DestinationOptions, destinationFrom } from "../storage/destination.ts";
@@ -14,15 +15,37 @@ import { handOverOptions, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
+import { checkEmpty, refuseSlips, slipsIn } from "./typed.ts";
 import { FlagValues, invalid } from "./values.ts";
 
-/** Throws BackupError InvalidConfig, which names the flag. */
+/** `warnings` are about values that may not be what the user meant. Throws BackupError InvalidConfig, which names the flag. */
 export function optionsOf(
   kind: BackupCommandName,
   { args, env, flags: { given } }: Pick<Invocation, "args" | "flags" | "env">,
-): JobOptions | PullOptions {
+): (JobOptions | PullOptions) & { readonly warnings?: readonly string[] } {
   const typed = new FlagValues(given);
   const urls = [typed.texts.get("storage") ?? [], args].flat();
+  refuseSlips(typed, kind);
+  try {
+    const options = readOptions(kind, typed, urls, env);
+    const storage = kind === "pull" ? undefined : storageUrlOf(urls[0], typed.texts, env);
+    const slips = slipsIn(typed.with({ storage, "to-storage": urls[1] }));
+    const warnings = [...checkEmpty(typed, options), ...slips];
+    return { ...options, ...(warnings.length > 0 && { warnings }) };
+  } catch (error) {
+    // The refusal of a URL has its cause already.
+    const causes = slipsIn(typed.with({ storage: "" }));
+    if (!(error instanceof BackupError) || causes.length === 0) throw error;
+    throw invalid([error.message.replace(/\.?$/, "."), ...causes].join(" "));
+  }
+}
+
+function readOptions(
+  kind: BackupCommandName,
+  typed: FlagValues,
+  urls: readonly string[],
+  env: Variables,
+): JobOptions | PullOptions {
   const extra = urls[kind === "pull" ? 0 : kind === "copy" ? 2 : 1];
   if (extra !== undefined) {
     const takes = kind === "pull" ? "no storage" : kind === "copy" ? "two storages" : "one storage";

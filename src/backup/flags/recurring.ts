@@ -67,7 +67,7 @@ export function intervalOf(flags: FlagValues): number {
 }
 
 export const scratchDirOf = (flags: FlagValues, env: Variables): string =>
-  flags.get("scratch-dir") ?? env["TMPDIR"] ?? "/tmp";
+  flags.get("scratch-dir") ?? (env["TMPDIR"] || "/tmp");
 
 export function named(flag: string, text: string): NamespacedName {
   const match = /^([a-z0-9.-]+)\/([a-z0-9.-]+)$/.exec(text);

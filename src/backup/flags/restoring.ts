@@ -137,9 +137,6 @@ export function archiveTargetOf(
   env: Variables,
   isShared = false,
 ): ArchiveTarget | undefined {
-  // An unset variable in a script must not turn a restore of the past into one of the newest state.
-  const empty = [...targetFlags, "history"].find((name) => flags.texts.get(name) === "");
-  if (empty !== undefined) throw invalid(`--${empty} is empty; give it a value`);
   const [given, second] = targetFlags.filter((name) => flags.get(name) !== undefined);
   if (second !== undefined) throw invalid(`set --${given} or --${second}, not both`);
   const history = flags.get("history");

@@ -40,7 +40,7 @@ export const connectionFlags = inSection(
 export const keepingFlags: readonly FlagSpec[] = [
   ...inSection("Retention (a backup is kept if any rule selects it; without rules, all are kept)", [
     flag("--keep-last=N", "the newest N"),
-    flag("--max-age=DURATION", "all up to this age, such as 30d"),
+    flag("--max-age=DURATION", "all up to this age, such as 30d (m means minutes)"),
     flag("--keep-daily=N", "the newest of each of the last N days"),
     flag("--keep-weekly=N", "the newest of each of the last N weeks"),
     flag("--keep-monthly=N", "the newest of each of the last N months"),

@@ -22,6 +22,7 @@ import {
   scratchDirOf,
   userOf,
 } from "./recurring.ts";
+import { hasEmptyRule, hasRule } from "./typed.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
 export function keepingOptions(
@@ -41,11 +42,14 @@ export function keepingOptions(
     .split(/[,\s]+/)
     .filter(Boolean)
     .slice(0, ancestorsMax);
+  const deletesNothing = hasEmptyRule(flags);
   return {
     ...choiceOf(flags),
     lineage,
     ...(ancestors.length === 0 ? {} : { ancestors }),
-    ...(Object.keys(retention).length === 0 ? {} : { retention }),
+    // With an empty rule, the backup still joins the default schedule, so that a later run can delete it.
+    ...(hasRule(flags) && { retention: deletesNothing ? {} : retention }),
+    ...(deletesNothing && { deletesNothing }),
     ...optional("lock", lockOf(flags)),
     sweepAfterMs: flags.durationMs("sweep-after") ?? storageKinds[destination.kind].sweepMs,
   };
@@ -136,6 +140,8 @@ export function archiveOptions(
     "storage",
     "output",
   ]);
+  // A base gets a --schedule in place of an empty one, and must still delete nothing.
+  if (save.deletesNothing) saveArgs.push("--sweep-after=");
   return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
 }
 

@@ -4,6 +4,7 @@ import type { Flags } from "../../cli/index.ts";
 import { parsePeriod } from "../../lib/duration.ts";
 import { parseTime } from "../../lib/moment.ts";
 import { quoted } from "../../lib/quoted.ts";
+import { slipInNumber } from "../../lib/typing-slips.ts";
 import { BackupError } from "../errors.ts";
 
 export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
@@ -14,7 +15,10 @@ export function refusePrivateKeys(argv: readonly string[]): void {
   throw invalid("a flag holds a private key; put it into a file, and name that in --identity-file");
 }
 
-/** `--flag=value`. An empty value counts as not given. */
+/** An unset variable in a file with the line ends of Windows is a carriage return. */
+const isBlank = (value: unknown): boolean => typeof value === "string" && value.trim() === "";
+
+/** `--flag=value`. An empty value reads as not given, and `checkEmpty` decides whether the command may run. */
 export class FlagValues {
   readonly #values: Flags["given"];
 
@@ -44,15 +48,17 @@ export class FlagValues {
 
   get(name: string): string | undefined {
     const value = this.#values.get(name);
-    return typeof value === "string" && value !== "" ? value : undefined;
+    return typeof value === "string" && !isBlank(value) ? value : undefined;
   }
 
-  /** The values of a repeatable flag. An empty one is refused, since it would turn encryption off. */
+  /** The names of the flags that have an empty value. */
+  get empty(): string[] {
+    return [...this.#values].flatMap(([name, it]) => ([it].flat().some(isBlank) ? name : []));
+  }
+
+  /** The values of a repeatable flag. */
   all(name: string): string[] {
-    const values = (this.#values.get(name) ?? []) as string[];
-    if (values.some((value) => value.trim() === ""))
-      throw invalid(`--${name} is empty; give it a value`);
-    return values;
+    return (this.#values.get(name) ?? []) as string[];
   }
 
   has(name: string): boolean {
@@ -106,7 +112,9 @@ export class FlagValues {
     const value = this.get(name);
     if (value === undefined) return undefined;
     const ms = parsePeriod(value);
-    if (ms !== undefined && ms >= 0) return ms;
+    // The operator gives no URL, and passes on the fractions that a resource has.
+    const isAmbiguous = !this.lacks("storage") && slipInNumber(value) !== undefined;
+    if (ms !== undefined && ms >= 0 && !isAmbiguous) return ms;
     throw invalid(
       `set --${name} to a duration such as 12h, 30d or 2w; it is ${JSON.stringify(value)}`,
     );

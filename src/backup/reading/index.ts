@@ -10,6 +10,8 @@ export type { ArchiveTarget } from "../archive-types.ts";
 export { Keyring } from "../encryption/keyring.ts";
 export { BackupError } from "../errors.ts";
 export { named } from "../flags/recurring.ts";
+export { checkEmpty } from "../flags/typed.ts";
+export { FlagValues } from "../flags/values.ts";
 export { type Job, Steps, uriOf } from "../job.ts";
 export { soleCluster } from "../look-up/names.ts";
 export { assertKey, clusterPrefix } from "../object-keys.ts";

@@ -32,6 +32,7 @@ export function lockFrom({ lock }: KeepingOptions, nowMs: number): Lock | undefi
 
 /** Removes dead runs' uploads. They only waste space, so a failure is logged and ignored. */
 export async function sweep(o: KeepingOptions, { destination, logger, steps }: Job): Promise<void> {
+  if (o.deletesNothing) return;
   try {
     const swept = await steps.run("sweep", () => destination.sweep(prefixOf(o), o.sweepAfterMs));
     if (swept > 0) logger.info("removed unfinished uploads of earlier runs", { count: swept });
@@ -45,6 +46,7 @@ export async function sweep(o: KeepingOptions, { destination, logger, steps }: J
 
 /** Returns whether it deleted anything, and adds what it did to the job's report. */
 export async function retention(o: KeepingOptions, job: Job, mark: OwnMark = {}): Promise<boolean> {
+  if (o.deletesNothing) return false;
   const { schedule, retention: rules = {}, windowMs } = o;
   if (windowMs === undefined && (schedule === undefined || o.retention === undefined)) return false;
   const scope = { ...scopeOf(o, schedule), ...mark };

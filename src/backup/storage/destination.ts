@@ -1,5 +1,7 @@
 /** The kinds of storage. Every choice between them is made here (src/backup/storage/DESIGN.md#kinds-of-storage). */
 
+import { quoted } from "../../lib/quoted.ts";
+import { slipInUrl } from "../../lib/typing-slips.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { Destination } from "../types.ts";
 import { azure } from "./azure/kind.ts";
@@ -81,12 +83,18 @@ export function parseStorageUri(
 ): { path: string; at(folder: string): BackupDestination } | undefined {
   const [, scheme, holder = "", path = ""] = /^(\w+):\/\/([^/]+)(?:\/(.*))?$/.exec(uri) ?? [];
   // The URL is not shown, because these parts may be secret.
-  if (/^\w+:\/\/[^/]*:[^/]*@|\?/.test(uri)) {
+  if (/:\/\/[^/]*:[^/]*@|\?/.test(uri)) {
     throw invalidFlags(
       "the storage's URL has a password or a query; put credentials into variables or a Secret, and settings into flags such as --s3-endpoint",
     );
   }
-  const kind = all.find((it) => it.scheme === scheme);
+  const slip = slipInUrl(uri);
+  if (slip !== undefined) {
+    throw invalidFlags(
+      `${quoted(uri)} is no storage; it ${slip}. Correct the URL. If the name is meant, use a resource's fields, or flags of quoin such as --s3-bucket and --s3-prefix`,
+    );
+  }
+  const kind = all.find((it) => it.scheme === scheme?.toLowerCase());
   if (kind === undefined) return undefined;
   return {
     path: trimSlashes(path),

@@ -3,6 +3,8 @@
 import { resolve } from "node:path";
 import { type FlagSpec, flag } from "../../cli/index.ts";
 import { quoted } from "../../lib/quoted.ts";
+import { slipIn, slipInUrl } from "../../lib/typing-slips.ts";
+import { checkPath } from "../typed-path.ts";
 import { parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
 import { invalidFlags, type Variables } from "./kind.ts";
 
@@ -48,9 +50,13 @@ export function withStorageUrl(
 function flagsOfUrl(url: string): [string, string][] {
   // An unset variable in a script must not mean the current folder.
   if (url.trim() === "") throw invalidFlags(`the storage's URL is empty; give ${urlForms}`);
-  if (url.startsWith("file:///")) return [["directory", resolve(url.slice("file://".length))]];
+  const isFileUrl = /^file:\/\/\//i.test(url);
   // A mistyped s3:/bucket must not become a folder on this machine.
-  if (!/^[^/]*:/.test(url)) return [["directory", resolve(url)]];
+  if (isFileUrl || !/^[^/]*:/.test(url)) {
+    const path = isFileUrl ? url.slice("file://".length) : url;
+    checkPath("the storage", path, isFileUrl ? slipInUrl : slipIn);
+    return [["directory", resolve(path)]];
+  }
   const parsed = parseStorageUri(url, () => undefined);
   const storage = parsed && storageOf(parsed.at(parsed.path));
   if (storage?.claim !== undefined) {
@@ -59,7 +65,7 @@ function flagsOfUrl(url: string): [string, string][] {
     );
   }
   if (storage === undefined) {
-    const server = /^https?:/.test(url) ? ", and the server by a flag such as --s3-endpoint" : "";
+    const server = /^https?:/i.test(url) ? ", and the server by a flag such as --s3-endpoint" : "";
     throw invalidFlags(`${quoted(url)} is no storage; give ${urlForms}${server}`);
   }
   return storage.args.map((arg) => [

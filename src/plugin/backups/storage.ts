@@ -8,7 +8,13 @@ import type { Flags } from "../commands/flags.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 
 export function parsePlace(uri: string, flags: Flags) {
-  const place = asMistake(() => parseStorageUri(uri, (name) => flags[name]?.toString()));
+  const textOf = (name: keyof Flags): string | undefined => {
+    // A resource without an endpoint means the cloud's own server.
+    if (name.endsWith("-endpoint") && flags[name] === "")
+      throw new UsageError(`--${name} is empty; give it a value`);
+    return flags[name]?.toString();
+  };
+  const place = asMistake(() => parseStorageUri(uri, textOf));
   if (place === undefined) throw new UsageError(`set --storage to ${uriForms}; it is "${uri}"`);
   return { ...place, at: (folder: string) => asMistake(() => place.at(folder)) };
 }

@@ -6,8 +6,10 @@ import {
   type ArchiveStore,
   type BackupChoice,
   BackupError,
+  checkEmpty,
   clusterPrefix,
   destinationFrom,
+  FlagValues,
   type Job,
   Keyring,
   loggedSpans,
@@ -222,7 +224,11 @@ export class LocalStorage implements Disposable {
     };
     const logger = createLogger({ level: "warn", write });
     const keys = await this.#keys();
-    const options = destinationFrom(givenDestination(flags, env));
+    const given = givenDestination(flags, env);
+    const options = destinationFrom(given);
+    this.#warnings.push(
+      ...checkEmpty(new FlagValues(given), { kind: "past", destination: options }),
+    );
     const destination = await openDestination(options, signal, env, logger);
     this.#closing.defer(() => destination.close());
     const steps = new Steps(createLogger({ write: (line) => this.#onStepLogged(line) }), Date.now);

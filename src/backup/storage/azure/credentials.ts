@@ -3,6 +3,7 @@
 import type { Agent } from "node:http";
 import type { TokenCredential } from "@azure/identity";
 import { StorageSharedKeyCredential } from "@azure/storage-blob";
+import { slipIn } from "../../../lib/typing-slips.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import type { AzureOptions } from "./options.ts";
 
@@ -32,8 +33,17 @@ export async function azureAccess(
   const variable = (name: string): string | undefined => env[`AZURE_${name}`]?.trim() || undefined;
   const [key, signature] = [variable("STORAGE_KEY"), variable("STORAGE_SAS_TOKEN")];
   const isPod = options.inheritFromAzureAD === true;
-  if (!isPod && key) return { key: new StorageSharedKeyCredential(options.storageAccount, key) };
-  if (!isPod && signature) return { query: signature.replace(/^\??/, "?") };
+  if (!isPod && key) {
+    // The decoder of base64 skips quotes, so a value works if it has a key at all.
+    const slip = /[A-Za-z\d+/]{20}/.test(key) ? undefined : slipIn(key);
+    if (slip) throw invalidFlags(`AZURE_STORAGE_KEY ${slip}`);
+    return { key: new StorageSharedKeyCredential(options.storageAccount, key) };
+  }
+  if (!isPod && signature) {
+    const slip = signature.includes("&amp;") ? "has &amp; in place of &" : slipIn(signature);
+    if (slip) throw invalidFlags(`AZURE_STORAGE_SAS_TOKEN ${slip}`);
+    return { query: signature.replace(/^\??/, "?") };
+  }
 
   const [tenantId, clientId] = [variable("TENANT_ID"), variable("CLIENT_ID")];
   const proof = variable(isPod ? "FEDERATED_TOKEN_FILE" : "CLIENT_SECRET");

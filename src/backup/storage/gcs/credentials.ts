@@ -14,6 +14,7 @@ import {
 import { dialLookup } from "../../../dns/index.ts";
 import { jsonFields } from "../../../lib/json-fields.ts";
 import { readAnyText } from "../../../lib/text.ts";
+import { slipIn } from "../../../lib/typing-slips.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import type { GcsOptions } from "./options.ts";
@@ -34,6 +35,12 @@ export function googleClient(
   const common = { scopes, transporterOptions: { agent, timeout } };
   const { type, client_email: email, private_key: key, token_uri: tokenUri } = json;
   if (type === "service_account" && typeof email === "string" && typeof key === "string") {
+    // An env file of systemd drops the backslash of \n, and a second escaping doubles it.
+    if (/^-----BEGIN [A-Z ]+-----[^\n]+$/.test(key)) {
+      throw invalidFlags(
+        `The private_key in ${place} has lost its line breaks by escaping; name Google's own file in GOOGLE_APPLICATION_CREDENTIALS`,
+      );
+    }
     const client = new JWT({ ...common, email, key });
     // Google's libraries for other languages obey token_uri, which private endpoints need.
     client.transporter.interceptors.request.add({
@@ -45,8 +52,10 @@ export function googleClient(
     return client;
   }
   if (type === "external_account") return federated({ ...json, ...common });
+  // Good JSON has line breaks and backslashes, so only the beginning is judged.
+  const slip = text.trim().startsWith("{") ? undefined : slipIn(text.trim().slice(0, 2));
   throw invalidFlags(
-    `Google's credentials in ${place} must be the JSON of a "service_account" key or of an "external_account"`,
+    `Google's credentials in ${place} must be the JSON of a "service_account" key or of an "external_account"${slip ? `; the text ${slip}` : ""}`,
   );
 }
 

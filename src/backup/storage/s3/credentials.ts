@@ -1,6 +1,7 @@
 /** Loads S3 credentials from the environment or from a service that may be briefly unavailable. */
 import { validateHeaderValue } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
+import { slipIn } from "../../../lib/typing-slips.ts";
 import { BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
@@ -14,6 +15,7 @@ const serviceVariables = [
 ];
 /** The SDK reports every failure of an agent by the first name; the second is from STS. */
 const passingNames = new Set(["CredentialsProviderError", "IDPCommunicationErrorException"]);
+const awsKeyInEnvFile = /^(["']?)(A[KS]IA[A-Z\d]{16}|[A-Za-z\d+/]{40})\1(\s+#.*)?$/;
 const firstPauseMs = 200;
 const pauseMsMax = 5000;
 
@@ -52,6 +54,12 @@ export function cleanCredentials(env: NodeJS.ProcessEnv): void {
           "Nothing was sent; correct that key in the Secret of credentialsSecretRef.",
       );
     }
+  }
+  // Only keys of AWS's form are judged, because another server's may have any characters.
+  for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]) {
+    const value = env[name] ?? "";
+    const slip = awsKeyInEnvFile.test(value) ? slipIn(value) : undefined;
+    if (slip) throw new BackupError("InvalidConfig", `${name} ${slip}. Nothing was sent.`);
   }
 }
 

@@ -48,6 +48,7 @@ export function statSync(path: string): { size: number; mtimeMs: number } {
   return { size, mtimeMs: running().scene.files.modifiedMs(path) ?? 0 };
 }
 
+export const existsSync = (path: string): boolean => running().scene.files.exists(path);
 export const constants = { W_OK: 2 };
 export const accessSync = (): void => {};
 export const rmSync = (path: string): void => running().scene.files.remove(path);

@@ -1,0 +1,89 @@
+/** Decides what an empty or garbled value does (src/backup/DESIGN.md#typed-values). */
+
+import { quoted } from "../../lib/quoted.ts";
+import { slipIn, slipInNumber } from "../../lib/typing-slips.ts";
+import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
+import { checkPath } from "../typed-path.ts";
+import { type FlagValues, invalid } from "./values.ts";
+
+const rules = ["keep-last", "max-age", "keep-daily", "keep-weekly", "keep-monthly"];
+const numbers = [...rules, "sweep-after", "window", "interval", "lock-period", "bump-revision"];
+
+/** If one of these is empty, a command stores its backup and deletes nothing. */
+const deleting = [...rules, "sweep-after", "schedule"];
+const storingCommands = ["save", "archive", "copy"];
+
+/** If one of these is empty, its default applies. That neither loses data nor sends it to another server. */
+const harmless = [
+  ...["output", "scratch-dir", "compression", "backup", "verify", "interval", "cacert", "cert"],
+  ...["directory-uri", "s3-prefix", "s3-region", "s3-force-path-style", "s3-storage-class"],
+  ...["s3-ca-file", "gcs-prefix", "gcs-ca-file", "gcs-gke-environment"],
+  ...["azure-prefix", "azure-ca-file", "azure-inherit-from-azure-ad"],
+];
+
+export const hasRule = (flags: FlagValues): boolean => rules.some((name) => !flags.lacks(name));
+
+export const hasEmptyRule = (flags: FlagValues): boolean =>
+  flags.empty.some((name) => deleting.includes(name));
+
+interface StorageUse {
+  readonly kind: string;
+  readonly destination?: DestinationOptions;
+  readonly to?: DestinationOptions;
+}
+
+/** Returns a warning for each empty flag that the command can do without. Throws BackupError InvalidConfig for any other. */
+export function checkEmpty(flags: FlagValues, command: StorageUse): string[] {
+  return flags.empty.flatMap((given) => {
+    const name = given.replace(/^to-/, "");
+    const storage = name === given ? command.destination : command.to;
+    const [owner] = Object.entries(storageKinds).find(([, it]) => name in it.flags) ?? [];
+    // A script may pass the flags of every kind of storage.
+    if (owner !== undefined && owner !== storage?.kind) return [];
+    const isTlsKey = name === "key" && "endpoints" in command;
+    if (harmless.includes(name) || isTlsKey) return `--${given} is empty, so its default applies.`;
+    if (deleting.includes(name) && storingCommands.includes(command.kind))
+      return `--${given} is empty, so retention deletes nothing. Give the flag a value, or remove it.`;
+    throw invalid(`--${given} is empty; give it a value`);
+  });
+}
+
+/** Refuses a garbled path or name that the command would create. Throws BackupError InvalidConfig. */
+export function refuseSlips(flags: FlagValues, command: string): void {
+  // The operator labels its folder, whose name comes from a resource.
+  const folders = ["directory", "to-directory"].filter((name) => flags.lacks(`${name}-uri`));
+  for (const name of [...folders, "data-dir", "scratch-dir", "promote-file"])
+    checkPath(`--${name}`, flags.get(name) ?? "");
+  const names = ["name", "initial-cluster", "initial-cluster-token"];
+  // The other commands must be able to name any lineage that is stored.
+  if (command === "save" || command === "archive") names.push("lineage");
+  for (const name of names) {
+    const value = flags.get(name) ?? "";
+    const slip = slipIn(value);
+    if (slip) throw invalid(`--${name} ${quoted(value)} ${slip}. Correct the value.`);
+  }
+}
+
+/** A sentence for each value that looks garbled. It explains a refusal, or becomes a warning. */
+export const slipsIn = (flags: FlagValues): string[] =>
+  [...flags.texts].flatMap(([name, text]) => {
+    if (flags.empty.includes(name)) return [];
+    const slip =
+      slipIn(text) ??
+      (numbers.includes(name) ? slipInNumber(text) : undefined) ??
+      (["max-age", "window", "lock-period"].includes(name) ? slipInPeriod(text) : undefined);
+    const subject = name.endsWith("storage") ? "The storage's name" : `--${name}`;
+    return slip === undefined ? [] : `${subject} ${slip}.`;
+  });
+
+/** A larger number before `m` is unlikely to count months. */
+const monthsMax = 24;
+
+function slipInPeriod(text: string): string | undefined {
+  if (/\d ?(M|[Mm]o[a-z]*|[Yy][a-z]*)$/.test(text))
+    return "takes no months or years, and m means minutes. Write days, such as 180d";
+  const count = Number(/^(\d+)m$/.exec(text)?.[1]);
+  return count > 0 && count <= monthsMax
+    ? `has ${text}, in which m means minutes. Write ${count * 31}d for months, or ${text}0s for minutes`
+    : undefined;
+}

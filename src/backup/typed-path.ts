@@ -1,0 +1,19 @@
+/** Keeps a command from creating a folder that nobody meant, such as `./~/backups`. */
+
+import { existsSync } from "node:fs";
+import { quoted } from "../lib/quoted.ts";
+import { slipIn } from "../lib/typing-slips.ts";
+import { BackupError } from "./errors.ts";
+
+/** The part of the path that exists may have any name, since it may hold backups. Throws BackupError InvalidConfig. */
+export function checkPath(subject: string, path: string, slipOf = slipIn): void {
+  if (slipOf(path) === undefined) return;
+  let end = path.length;
+  while (end > 0 && !existsSync(path.slice(0, end))) end = path.lastIndexOf("/", end - 1);
+  const slip = slipOf(path.slice(Math.max(end, 0)));
+  if (slip === undefined) return;
+  throw new BackupError(
+    "InvalidConfig",
+    `${subject} ${quoted(path)} ${slip}. Correct the path. If the name is meant, create it first.`,
+  );
+}
