@@ -5,8 +5,8 @@
 import type { RawNode } from "../core/raft/index.ts";
 import { type ClusterId, type Index, type MemberId, noMember } from "../core/types.ts";
 import { Applier } from "./apply/applier.ts";
-import { idOf } from "./apply/identity.ts";
 import { CompactionHashes } from "./apply/compaction-hashes.ts";
+import { idOf } from "./apply/identity.ts";
 import type { StateMachine } from "./apply/state-machine.ts";
 import { Upkeep } from "./apply/upkeep.ts";
 import { Archive } from "./archive/archive.ts";
