@@ -93,9 +93,8 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   const listeners = buildListeners(parts);
   const rpc = buildThreads(parts, listeners);
   // Behind one address, only a new connection can lead to the cluster that takes over.
-  member.state.onClosedChange(() => {
-    if (member.isClosed) rpc.goAway();
-  });
+  member.state.onClosedChange(() => rpc.setGreetsLate(member.isClosed));
+  rpc.setGreetsLate(member.isClosed);
   member.health.onChange(() => rpc.setAway(member.health.isAway));
   member.health.onLeaderless = () => rpc.goAway();
   return { listeners, rpc, contenders };

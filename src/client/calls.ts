@@ -22,6 +22,8 @@ export interface CallOptions {
 export interface Connected {
   connection: Connection;
   context: CallContext;
+  /** Makes the client ask its other endpoints first. Absent if the call has no other. */
+  passOver?: () => void;
 }
 
 /** Implemented by Client. */

@@ -62,7 +62,8 @@ const never = Number.POSITIVE_INFINITY;
 /**
  * A v3 client. Requests go to the endpoint that answered last; when it cannot be reached, to the
  * next one. A write that was sent is never sent twice: if its connection breaks, the call throws
- * Unavailable and the outcome is unknown. Reads are repeated elsewhere until the deadline.
+ * Unavailable and the outcome is unknown. Reads are repeated elsewhere until the deadline. A request
+ * that a closed cluster has refused goes to each of the other endpoints.
  */
 export class Client implements Calls, Disposable {
   readonly endpoints: readonly string[];
@@ -120,6 +121,11 @@ export class Client implements Calls, Disposable {
       } catch (error) {
         last = error;
         if (isEtcdError(error, "SteppedAside")) sentAway = error;
+        // A closed cluster has not executed the request, and another endpoint may be its successor's.
+        if (isEtcdError(error, "Closed") && candidates.length > 1) {
+          this.#passOver(connection.endpoint);
+          if (round + 1 < candidates.length) continue;
+        }
         const refusal = error instanceof RpcError ? error.etcd : undefined;
         // A late refusal of the former token must not cost the new one.
         const isRenewed = isSent && token !== this.#token && isTokenRefused(refusal);
@@ -129,6 +135,8 @@ export class Client implements Calls, Disposable {
           (isRenewed || this.forgetToken(refusal))
         ) {
           logins++;
+          // The next endpoint may be of a closed cluster, whose token this one would refuse again.
+          round--;
           continue;
         }
         if (!mayTryAgain(error, method.idempotent || !isSent, context)) {
@@ -170,7 +178,8 @@ export class Client implements Calls, Disposable {
       const token =
         this.#token ?? (await this.#sharedLogin(connection, this.#dialContext(context)));
       this.#prefer(endpoint);
-      return { connection, context: withToken(context, token) };
+      const others = candidates.length > 1 && { passOver: () => this.#passOver(endpoint) };
+      return { connection, context: withToken(context, token), ...others };
     }
     throw last;
   }
@@ -261,6 +270,11 @@ export class Client implements Calls, Disposable {
   #prefer(endpoint: string): void {
     const at = this.endpoints.indexOf(endpoint);
     if (at >= 0) this.#preferred = at;
+  }
+
+  #passOver(endpoint: string): void {
+    if (this.endpoints[this.#preferred] === endpoint)
+      this.#preferred = (this.#preferred + 1) % this.endpoints.length;
   }
 
   #connection(endpoint: string): Connection {

@@ -3,7 +3,7 @@
 import type { MessageStream } from "../rpc/client/index.ts";
 import type { CallOptions, Calls, Connected } from "./calls.ts";
 import type { CallContext, Connection } from "./connection.ts";
-import { isUnprocessed, toRpcError } from "./errors.ts";
+import { isEtcdError, isUnprocessed, toRpcError } from "./errors.ts";
 import type { Method } from "./methods.ts";
 
 /** A bidirectional stream. Iterate once for the responses. Dispose to cancel. */
@@ -67,7 +67,7 @@ class Bidi<Q, R> implements BidiStream<Q, R> {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<R> {
     for (let attempts = 1; ; attempts++) {
-      const { connection, context } = this.#connected;
+      const { connection, context, passOver } = this.#connected;
       try {
         for await (const answer of answers(this.#stream, this.#method, connection, context)) {
           this.#kept = undefined;
@@ -75,8 +75,13 @@ class Bidi<Q, R> implements BidiStream<Q, R> {
         }
         return;
       } catch (error) {
-        if (this.#isDisposed || attempts === attemptsMax || !isUnprocessed(error)) throw error;
-        if (!(await this.#retry())) throw error;
+        // Another endpoint may belong to the cluster that has taken over.
+        const isPassedOver = passOver !== undefined && isEtcdError(error, "Closed");
+        if (isPassedOver) passOver();
+        const mayRetry = isPassedOver
+          ? attempts < this.#client.endpoints.length
+          : attempts < attemptsMax && isUnprocessed(error);
+        if (this.#isDisposed || !mayRetry || !(await this.#retry())) throw error;
       }
     }
   }

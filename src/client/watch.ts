@@ -114,12 +114,15 @@ export class Watch {
         }
       } catch (error) {
         if (!isBroken(error) && !isSlowDial(error, options)) throw error;
+        if (isEtcdError(error, "Closed")) await backOff(closedPauseMs, options.signal);
       }
       await backOff(100, options.signal);
     }
   }
 }
 
+/** A closed cluster ends the connection with each refusal, so each attempt costs it a handshake. */
+const closedPauseMs = 900;
 /** How often in a row a watch may be refused for its token. */
 const loginsMax = 3;
 

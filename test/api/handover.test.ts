@@ -1,6 +1,7 @@
 // What a member in this process serves and refuses while its cluster is closed.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import { ArchiveClient, quoinpb } from "../../src/client/archive/index.ts";
@@ -13,6 +14,7 @@ import { Served } from "./rig.ts";
 const { PREPARED, CLOSED, REOPENED } = quoinpb.HandoverPhase;
 const key = Buffer.from("k");
 const closed = { code: 14, details: "etcdserver: the cluster is closed for a handover" };
+const root = { name: "root", password: "p" };
 const pages = ["/readyz", "/health", "/livez", "/health?serializable=true"];
 const lock = {
   path: "/v3lockpb.Lock/Lock",
@@ -132,4 +134,52 @@ test("a token from beyond the log is refused without waiting for the request's t
   const token = "abcdefghijklmnop.123456";
   const call = served.call(methods.range, rpcpb.newRangeRequest({ key }), { token });
   await assert.rejects(call, /invalid auth token/);
+});
+
+/** A closed cluster and an open one. Both have the user root and the key. */
+async function bothSides(stack: AsyncDisposableStack) {
+  const [source, successor] = [await serve(stack), await serve(stack)];
+  const { id: lease } = await successor.client.lease.grant(600);
+  for (const { client } of [source, successor]) {
+    await client.kv.put("k", "v");
+    await client.auth.userAdd("root", "p");
+    await client.auth.userGrantRole("root", "root");
+    await client.auth.enable();
+  }
+  const endpoints = [source.served.endpoint, successor.served.endpoint] as const;
+  const newClient = (): Client =>
+    stack.use(
+      new Client({ endpoints, user: root, dialTimeoutMs: 60_000, requestTimeoutMs: 60_000 }),
+    );
+  const set = quoinpb.newHandover({ phase: CLOSED });
+  await new ArchiveClient(newClient()).handover(endpoints[0], { set });
+  return { source, successor, lease, newClient };
+}
+
+test("our client goes on to the successor if it lists both sides", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { lease, newClient } = await bothSides(stack);
+  assert.equal((await newClient().kv.put("k", "w")).header?.revision, 3);
+  assert.equal((await newClient().lease.keepAliveOnce(lease)).ttl, 600);
+  const watch = newClient().watch.watch("k", { startRevision: 3 });
+  await watch.next();
+  assert.equal((await watch.next()).value.events[0].kv.modRevision, 3);
+  await watch.return(undefined);
+});
+
+test("the successor breaks a Go client's watch stream that has the closed cluster's token", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { source, successor } = await bothSides(stack);
+  const { token } = await source.served.call(methods.authenticate, root);
+  const answerTo = async (metadata: Record<string, string>) => {
+    const stream = successor.served.stream(methods.watch, metadata);
+    stream.write(rpcpb.newWatchRequest({ createRequest: rpcpb.newWatchCreateRequest({ key }) }));
+    const [answer] = await once(stream, "data");
+    stream.on("error", () => undefined).cancel();
+    return answer.cancelReason;
+  };
+  const go = { "client-api-version": "3.7" };
+  await assert.rejects(answerTo({ ...go, token }), { code: 14 });
+  assert.match(await answerTo({ token }), /invalid auth token/);
+  assert.match(await answerTo({ ...go, token: "abcdefghijklmnop.1" }), /invalid auth token/);
 });

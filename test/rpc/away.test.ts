@@ -62,3 +62,17 @@ test("our client avoids a server that is away, unless a call names it", async (t
   await until("the server to be used again", () => client.kv.put("k", "v"));
   assert.equal(first.calls, 2);
 });
+
+test("a server that greets late serves a client that has waited, and then sends it away", async (t) => {
+  const onPage = (page: { begin(status: number, fields: string[]): void }): void =>
+    page.begin(204, []);
+  const { server, address } = await start(t, {}, { onPage });
+  server.setGreetsLate(true);
+  const session = http2.connect(`http://${address}`);
+  t.after(() => session.destroy());
+  const gone = once(session, "goaway");
+  await once(session, "remoteSettings");
+  const [headers] = await once(session.request({ ":path": "/metrics" }), "response");
+  assert.equal(headers[":status"], 204);
+  await gone;
+});

@@ -12,6 +12,7 @@ import {
   requestTimeoutMs,
 } from "../../server/index.ts";
 import { identify, openTab, requireRootOfCluster } from "./access.ts";
+import { newTokenPrefix } from "./closed-logins.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -144,7 +145,7 @@ function authenticate(
   call: UnaryCall,
   reply: Reply<MessageBytes>,
 ): void {
-  const { store, tokens } = ctx.member.state.auth;
+  const { store } = ctx.member.state.auth;
   const { name, password } = request;
   const user = store.user(name);
   const problem = loginProblem(store.enabled, user);
@@ -159,7 +160,7 @@ function authenticate(
       refuseLogin(ctx, name, "AuthFailed", reply);
       return;
     }
-    const proposed = { authenticate: { name, password: "", simpleToken: tokens.prefix() } };
+    const proposed = { authenticate: { name, password: "", simpleToken: newTokenPrefix(ctx) } };
     ctx.member.proposals.auth(proposed, (error, applied) => {
       if (applied === undefined) reply(error);
       else if (store.revision !== checkedAt) authenticate(ctx, passwords, request, call, reply);

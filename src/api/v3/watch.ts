@@ -6,10 +6,11 @@ import type { Revision, WatchId } from "../../core/types.ts";
 import { prefixOf } from "../../core/usage/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
-import type { Method, StreamCall } from "../../rpc/index.ts";
+import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Tab } from "../../server/index.ts";
 import { identify, openTab } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
+import { hasClosedLogin } from "./closed-logins.ts";
 import { decodeOrFail, header, openStream } from "./context.ts";
 import { hideV2InWatch } from "./hide-v2.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
@@ -174,7 +175,11 @@ class WatchSession {
     this.#pause();
     const answer = (refused?: EtcdError): void => {
       this.#resume();
-      created(refused);
+      if (refused?.code === "InvalidAuthToken" && hasClosedLogin(this.#call)) {
+        // The client gives up a watcher that is refused, but opens a broken stream again.
+        this.#call.fail(Status.unavailable, "the token is from a closed cluster; log in again");
+        this.#close();
+      } else created(refused);
     };
     identify(this.#ctx, this.#call, answer, (who) => answer(this.#refuse(request, who)));
   }

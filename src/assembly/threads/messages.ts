@@ -42,6 +42,7 @@ export type NoteToThread =
   | (Question & { readonly number: number })
   | { readonly kind: "shed" }
   | { readonly kind: "goAway" }
+  | { readonly kind: "greeting"; readonly greetsLate: boolean }
   | { readonly kind: "away"; readonly isAway: boolean };
 
 export type NoteFromThread =

@@ -113,6 +113,12 @@ export class ClientThreads {
     for (const thread of this.#threads()) thread.setAway(isAway);
   }
 
+  /** `RpcServer.setGreetsLate` on every thread, also on those that start later. */
+  setGreetsLate(greetsLate: boolean): void {
+    this.rpc.setGreetsLate(greetsLate);
+    for (const thread of this.#threads()) thread.setGreetsLate(greetsLate);
+  }
+
   /** `RpcServer.drain` on every thread. Stop the listeners first. */
   async drain(timeoutMs: number, spared?: SparedCalls): Promise<void> {
     this.#cancelTick?.();
@@ -183,6 +189,7 @@ export class ClientThreads {
       return undefined;
     }
     if (this.rpc.isAway) thread.setAway(true);
+    if (this.rpc.greetsLate) thread.setGreetsLate(true);
     const running = { thread, lastUsedMs: 0 };
     this.#running.set(place, running);
     place.state = "running";

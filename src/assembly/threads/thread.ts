@@ -141,6 +141,10 @@ export class ClientThread {
     this.#dispatcher.note({ kind: "away", isAway });
   }
 
+  setGreetsLate(greetsLate: boolean): void {
+    this.#dispatcher.note({ kind: "greeting", greetsLate });
+  }
+
   shed(): void {
     this.#dispatcher.note({ kind: "shed" });
   }

@@ -34,6 +34,10 @@ const lingerMs = 1000;
 const drainNoticeMs = 100;
 /** How long a server that is away waits for a request before it closes a new connection. */
 const silenceMs = 250;
+/** How long a server that greets late holds its SETTINGS back. etcdctl gives up a dial after 2 s. */
+const lateGreetingMs = 1000;
+/** A connection that was greeted late gets GOAWAY this long after its first call. */
+const visitMs = 500;
 /** A GOAWAY with this id closes nothing yet (section 6.8). */
 const anyStreamId = 2 ** 31 - 1;
 const drainPing = Buffer.from("draining", "latin1");
@@ -56,6 +60,7 @@ interface ConnectionOwner {
   readonly goAwayAfter: readonly string[] | undefined;
   readonly isHeld: boolean;
   readonly isAway: boolean;
+  readonly greetsLate: boolean;
   bytesReceived: number;
   bytesSent: number;
   dirty(connection: Connection): void;
@@ -99,6 +104,8 @@ export class Connection implements FrameTarget, CallOwner {
   #finished = false;
   /** Nothing is sent, so that a client which waits for the server's SETTINGS cannot use the connection. */
   #isSilent: boolean;
+  /** True from a late greeting until the first call. */
+  #awaitsVisit = false;
 
   constructor(server: ConnectionOwner, socket: net.Socket) {
     const { limits } = server;
@@ -124,7 +131,7 @@ export class Connection implements FrameTarget, CallOwner {
       (type, flags, id, chunk, from, to) => inbound.frame(type, flags, id, chunk, from, to),
       (code, message) => this.fatal(code, message),
     );
-    this.#isSilent = server.isAway;
+    this.#isSilent = server.isAway || server.greetsLate;
     this.control(settingsFrame(limits, server.isAway));
     const { surplus } = this.#window;
     if (surplus > 0) this.control(wordsFrame(FrameType.windowUpdate, 0, surplus));
@@ -259,6 +266,7 @@ export class Connection implements FrameTarget, CallOwner {
   /** Opens a stream and starts its handler. */
   newCall(id: number, head: RequestHead<MethodEntry>, endStream: boolean): void {
     if (this.#isSilent) this.speak();
+    if (this.#awaitsVisit) this.#beginVisit();
     const page = head.refusal?.page === undefined ? undefined : this.server.page;
     const entry = page ?? head.method ?? this.server.unknownMethod;
     const window = this.outbox.initialWindowBytes;
@@ -395,9 +403,14 @@ export class Connection implements FrameTarget, CallOwner {
     this.#after(handshakeMs, () => {
       if (!this.#inbound.started) this.close();
     });
-    if (this.#isSilent) {
+    if (this.server.isAway) {
       this.#after(silenceMs, () => {
         if (this.#isSilent) this.close();
+      });
+    } else if (this.server.greetsLate) {
+      this.#after(lateGreetingMs, () => {
+        this.#awaitsVisit = this.#isSilent;
+        this.speak();
       });
     }
     keepAlive({
@@ -409,6 +422,11 @@ export class Connection implements FrameTarget, CallOwner {
       ping: () => this.control(frameOf(FrameType.ping, 0, Buffer.alloc(8))),
       drop: () => this.close(),
     });
+  }
+
+  #beginVisit(): void {
+    this.#awaitsVisit = false;
+    if (this.server.greetsLate) this.#after(visitMs, () => this.drain());
   }
 
   #touch(): void {

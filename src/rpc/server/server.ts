@@ -59,6 +59,8 @@ export class RpcServer {
   isHeld = false;
   /** See `setAway`. */
   isAway = false;
+  /** See `setGreetsLate`. */
+  greetsLate = false;
 
   readonly #onHttp1: ((socket: net.Socket | tls.TLSSocket) => void) | undefined;
   readonly #listeners = new Set<ServerListener>();
@@ -184,6 +186,15 @@ export class RpcServer {
     if (isAway === this.isAway) return;
     this.isAway = isAway;
     this.goAway();
+  }
+
+  /**
+   * While the server greets late, gRPC clients prefer its peers, and can still reach it
+   * (src/rpc/DESIGN.md#a-server-that-greets-late). Turning it on sends GOAWAY on every connection.
+   */
+  setGreetsLate(greetsLate: boolean): void {
+    this.greetsLate = greetsLate;
+    if (greetsLate) this.goAway();
   }
 
   /**

@@ -17,7 +17,7 @@ import {
 import { archiveRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, quoinpb } from "../../../src/client/archive/index.ts";
-import { isEtcdError } from "../../../src/client/index.ts";
+import { Client, isEtcdError } from "../../../src/client/index.ts";
 import { tempDir } from "../backup-rig.ts";
 
 const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
@@ -215,4 +215,49 @@ test("the survivor of a closed cluster stays closed when it goes on alone", asyn
   await assert.rejects(client.kv.put("late", ""), (error) => isEtcdError(error, "Closed"));
   await until("the reopening", () => set(survivor, REOPENED));
   assert.equal((await client.kv.put("open", "again")).header?.revision, revision + 1);
+});
+
+test("etcd's client watches through both sides, and root can still log in to the closed one", async () => {
+  await using stack = new AsyncDisposableStack();
+  const [source] = (await start(stack, 1, ["--bcrypt-cost=4", ...threads])).members as [Member];
+  const [successor] = (await start(stack, 1, ["--bcrypt-cost=4"])).members as [Member];
+  const user = { name: "root", password: "p" };
+  const asRoot = ({ endpoint }: Member): Client =>
+    stack.use(new Client({ endpoints: [endpoint], user, requestTimeoutMs: 60_000 }));
+  for (const { auth, kv } of [source, successor].map(asRoot)) {
+    await kv.put("k", "before");
+    await auth.userAdd(user.name, user.password);
+    await auth.userGrantRole("root", "root");
+    await auth.enable();
+  }
+  await asRoot(successor).kv.put("k", "after");
+  await successor.stop();
+  const etcdctl = join(toolFolder("etcd")!, "etcdctl");
+  const flags = ["--user=root:p", "--dial-timeout=60s", "--command-timeout=60s"];
+  const both = `--endpoints=${source.endpoint},${successor.endpoint}`;
+  const watchers = Array.from({ length: 8 }, () => {
+    const child = spawn(etcdctl, [...flags, both, "watch", "k", "--rev=1"]);
+    stack.defer(() => void child.kill("SIGKILL"));
+    const watcher = { child, output: "" };
+    for (const stream of [child.stdout, child.stderr])
+      stream.on("data", (text) => (watcher.output += text));
+    return watcher;
+  });
+  const allShow = async (value: string): Promise<void> => {
+    for (const it of watchers) {
+      await until(
+        value,
+        () => it.output.includes(`\n${value}\n`) || it.child.exitCode !== null,
+        120,
+      );
+      assert.equal(it.child.exitCode, null, it.output);
+    }
+  };
+  await allShow("before");
+  const set = quoinpb.newHandover({ phase: CLOSED });
+  await new ArchiveClient(asRoot(source)).handover(source.endpoint, { set });
+  successor.start();
+  await allShow("after");
+  const users = execFileSync(etcdctl, [...flags, `--endpoints=${source.endpoint}`, "user", "list"]);
+  assert.equal(String(users), "root\n");
 });
