@@ -579,7 +579,7 @@ spec:
                     reopen:
                       description: >-
                         Voids the handover and serves again. If the standby has taken over, both clusters then take writes.
-                        The revision jumps unless the standby is known not to have taken over.
+                        The revision jumps if the cluster had closed.
                       type: boolean
                 restart:
                   description: Restarts members one at a time, the leader last. Each new value is carried out once.

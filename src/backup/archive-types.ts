@@ -126,10 +126,12 @@ export interface HandoverStatus {
 /** How a handover has ended. */
 export interface HandoverResult {
   readonly id: string;
-  /** Unknown: the storage could not show whether the standby has taken over. */
+  /** What this storage shows. Voided does not rule out a takeover through a replica of the storage. */
   readonly outcome: "Taken" | "Voided" | "Unknown";
   /** The source's revision: its last one, or after `reopen` the one that it went on with. */
   readonly revision: number;
+  /** Set if this run of `reopen` has made the revision jump. */
+  readonly bumped?: true;
 }
 
 export interface StandbyStatus {

@@ -160,6 +160,8 @@ export interface HandOverOptions extends HandoverOptions {
 
 export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revisionBump"> {
   readonly kind: "reopen";
+  /** False if `cluster` is only the default. */
+  readonly namesCluster: boolean;
 }
 
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {

@@ -24,13 +24,15 @@ export interface HandoverNote {
   readonly standby?: string;
   /** A random ID that tells the standby's folder from those of its namesakes. */
   readonly folder?: string;
+  /** What the standby adds to its revision if it is promoted by force. */
+  readonly forcedBump?: number;
 }
 
 const format = "quoin-archive-handover/v1";
 const shape: Shape = {
   says: is(/^(Ready|Taken|Voided)$/),
   ...{ history: absentOr(text), index: absentOr(count), revision: absentOr(count) },
-  ...{ standby: absentOr(text), folder: absentOr(text) },
+  ...{ standby: absentOr(text), folder: absentOr(text), forcedBump: absentOr(count) },
 };
 /** A look-up reads only the outcomes that were written last. */
 const outcomesMax = 16;

@@ -185,14 +185,17 @@ export const backupCommands = {
     short: "Void a handover, and let the closed cluster serve again",
     about:
       "If the standby has taken over, stop it first. The reopened cluster lacks its writes. " +
-      "Unless the storage proves that no standby has taken over, the revision is bumped, and clients must list again.",
+      "The revision of a closed cluster always jumps, so clients must list again. The handover is found under any name in the storage.",
     examples: [
       ["Serve again", "quoin backup reopen ./backups --id move-1"],
       ["The same, with a report for a script", "quoin backup reopen ./backups --id move-1 -o json"],
     ],
     flags: [
       flag("--id=ID", "the handover that has closed the cluster"),
-      flag("--bump-revision=N", "added to the revision if a bump is needed (default 1000000000)"),
+      flag(
+        "--bump-revision=N",
+        "how far to jump beyond a forced standby (default or 0: 1000000000)",
+      ),
       ...handoverFlags,
     ],
   },

@@ -29,5 +29,7 @@ export function handOverOptions(flags: FlagValues, env: Variables): HandOverOpti
 export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions => ({
   kind: "reopen",
   ...handoverOf(flags, env),
-  revisionBump: flags.count("bump-revision") ?? defaultBump,
+  namesCluster: !flags.lacks("cluster"),
+  // With 0, the cluster would go on at the very revision of a standby that was promoted by force.
+  revisionBump: flags.count("bump-revision") || defaultBump,
 });

@@ -2,23 +2,25 @@
 
 import { quoinpb } from "../../client/archive/index.ts";
 import {
-  type ArchiveStore,
+  type ArchivePlace,
   claimHandover,
   type HandoverNote,
+  historyIds,
   isClosed,
   readArchive,
   readHandover,
   takerOf,
 } from "../archive/index.ts";
 import type { HandoverResult } from "../archive-types.ts";
-import { BackupError } from "../errors.ts";
+import { BackupError, isRefusedListing } from "../errors.ts";
+import { defaultBump } from "../flags/restoring.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import type { Job } from "../job.ts";
-import { findRelatives } from "../look-up/relatives.ts";
+import { findRelatives, inGroups, namesIn } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { ReopenOptions } from "../options.ts";
 import { warningField } from "../report.ts";
-import { highestIn, raisedBump } from "../restore/bump.ts";
+import { highestIn } from "../restore/bump.ts";
 import type { JobReport } from "../types.ts";
 import { rest } from "../wake.ts";
 import { closedForAnother, type HandoverRecord, withRecord } from "./record.ts";
@@ -34,89 +36,149 @@ export function reopen(o: ReopenOptions, job: Job): Promise<JobReport> {
   return withRecord(o, job, (record) => attempt(o, job, record), failed);
 }
 
+/** The name that has a handover, and the outcome that is stored there. */
+interface Voiding {
+  readonly place: ArchivePlace;
+  /** An error says why no outcome is known. */
+  readonly outcome: HandoverNote | BackupError;
+}
+
 async function attempt(o: ReopenOptions, job: Job, record: HandoverRecord): Promise<JobReport> {
   const { id } = o;
-  const store = storeOf(o, job);
   const read = async (): Promise<quoinpb.Handover> => {
     const state = await record.read();
     if (isClosed(state) && state.id !== id) throw closedForAnother(state);
     return state;
   };
-  await read();
-  const outcome = await orFailure(claimHandover(store, id, "outcome", { says: "Voided" }), job);
-  // A run of hand-over may have closed the cluster before it could see that outcome.
+  const before = await read();
+  let voiding = await voidIn(o, job, record, before);
+  // A run of hand-over may have gone on before it could see that outcome.
   const state = await read();
+  if (voiding.outcome instanceof BackupError && state.index !== before.index)
+    voiding = await voidIn(o, job, record, state);
+  const { outcome } = voiding;
   const report = (
-    result: HandoverResult["outcome"],
-    { revision }: quoinpb.Handover,
+    result: Omit<HandoverResult, "id">,
     message: string,
     warning = "",
   ): JobReport => ({
     outcome: "Succeeded",
     message: `${message} ${warning}`.trim(),
     ...warningField([warning]),
-    handover: { id, outcome: result, revision },
+    handover: { id, ...result },
     seconds: job.steps.seconds(),
   });
   const said = outcome instanceof BackupError ? "Unknown" : outcome.says;
   const known = said === "Taken" || said === "Voided" ? said : "Unknown";
-  const notInIt = `The cluster at these endpoints is open, and is in no handover ${id}.`;
-  if (state.id !== id && outcome instanceof BackupError) {
-    const warning = `That handover can still begin, because it could not be voided: ${outcome.message} Stop its hand-over command, or run this command again.`;
-    return report("Unknown", state, notInIt, warning);
+  if (state.id !== id) {
+    const result = { outcome: known, revision: state.revision } as const;
+    const notInIt = `The cluster at these endpoints is open, and is in no handover ${id}.`;
+    if (!(outcome instanceof BackupError))
+      return report(result, `${notInIt} That ID cannot be used now.`);
+    const warning = `That handover can still begin, because it was not voided: ${outcome.message} If its hand-over command runs, stop it.`;
+    return report(result, notInIt, warning);
   }
   if (!isClosed(state)) {
-    const isPrepared = state.id === id && state.phase !== REOPENED;
-    const now = isPrepared ? await record.change(state, { phase: REOPENED }) : state;
-    const message =
-      state.id === id
-        ? `The cluster is open, and the handover ${id} is over.`
-        : `${notInIt} That ID cannot be used now.`;
-    return report(isPrepared ? "Voided" : known, now, message);
+    const isPrepared = state.phase !== REOPENED;
+    const { revision } = isPrepared ? await record.change(state, { phase: REOPENED }) : state;
+    const message = `The cluster is open, and the handover ${id} is over.`;
+    return report({ outcome: isPrepared ? "Voided" : known, revision }, message);
   }
-  const doubt = await doubtOf(store, state, outcome, job);
-  const bump = doubt === undefined ? 0 : await bumpOf(o, store, state, job);
-  const now = await record.change(state, { phase: REOPENED }, bump);
-  const serves = `The cluster serves again, at revision ${now.revision}`;
-  if (doubt === undefined)
-    return report("Voided", now, `${serves}. No standby has taken over, and none can.`);
-  const warning = `${doubt} If that cluster runs, stop it. This one lacks its writes.`;
-  return report(known === "Taken" ? known : "Unknown", now, `${serves} (${bump} added).`, warning);
+  const bump = await bumpOf(o, voiding, state, job);
+  const { revision } = await record.change(state, { phase: REOPENED }, bump);
+  return report(
+    { outcome: known, revision, bumped: true },
+    `The cluster serves again, at revision ${revision} (${bump} added).`,
+    `${riskOf(state, outcome)} If that cluster runs, stop it. This one lacks its writes.`,
+  );
 }
 
-/** Why a standby may have taken over. Undefined if the storage proves that none has. */
-async function doubtOf(
-  store: ArchiveStore,
-  state: quoinpb.Handover,
-  outcome: HandoverNote | BackupError,
+/** Writes the outcome Voided under the name that has the handover, unless an outcome is there. */
+async function voidIn(
+  o: ReopenOptions,
   job: Job,
-): Promise<string | undefined> {
-  const unknown = (why: string): string =>
-    `Nothing shows whether ${state.standby || "a standby"} has taken over: ${why}`;
-  if (outcome instanceof BackupError) return unknown(outcome.message);
-  if (outcome.says === "Taken") return `The handover was taken by ${takerOf(outcome)}.`;
-  if (outcome.says !== "Voided") return unknown("the stored outcome is damaged.");
-  // Only the storage in which the standby has answered decides.
-  const ready = await orFailure(readHandover(store, state.id, "ready"), job);
-  if (ready instanceof BackupError) return unknown(ready.message);
-  if (ready?.history === state.history) return undefined;
-  return unknown(`${store.destination.uri} is not the storage of this handover.`);
+  record: HandoverRecord,
+  state: quoinpb.Handover,
+): Promise<Voiding> {
+  const given = storeOf(o, job);
+  const place = await orFailure(findPlace(o, given, record, state), job);
+  if (place instanceof BackupError) return { place: given, outcome: place };
+  if (place === undefined) {
+    const problem = `${job.destination.uri} has no such handover, so nothing was written there.`;
+    return { place: given, outcome: new BackupError("ArtifactMissing", problem) };
+  }
+  const claim = claimHandover(place, o.id, "outcome", { says: "Voided" });
+  return { place, outcome: await orFailure(claim, job) };
 }
 
-/** It leads beyond the revisions that the standby has stored since. */
+/** Several clusters may use one ID, so the history that the record names decides. */
+async function findPlace(
+  { id, namesCluster }: ReopenOptions,
+  given: ArchivePlace,
+  record: HandoverRecord,
+  state: quoinpb.Handover,
+): Promise<ArchivePlace | undefined> {
+  if (state.id !== id) {
+    // The operator may reopen before its other Job has announced the handover.
+    if (!namesCluster) return undefined;
+    const held = await record.histories();
+    return (await historyIds(given)).some((it) => held.includes(it)) ? given : undefined;
+  }
+  // The operator names no history when it closes the survivor of a recovery again.
+  if (state.history === "")
+    return namesCluster && (await readHandover(given, id, "ready")) ? given : undefined;
+  const hasIt = async (place: ArchivePlace): Promise<boolean> =>
+    (await readHandover(place, id, "ready"))?.history === state.history ||
+    (await historyIds(place)).includes(state.history);
+  let refusal: BackupError | undefined;
+  const passOver = (error: unknown): [] => {
+    if (!isRefusedListing(error)) throw error;
+    refusal ??= error;
+    return [];
+  };
+  const examine = (prefix: string): Promise<ArchivePlace[]> => {
+    const place = { ...given, prefix };
+    return hasIt(place).then((isThere) => (isThere ? [place] : []), passOver);
+  };
+  if ((await examine(given.prefix)).length > 0) return given;
+  const [found] = await inGroups(await namesIn(given.destination, passOver), examine);
+  if (found === undefined && refusal !== undefined) throw refusal;
+  return found;
+}
+
+/** Why a standby may serve. No storage can rule that out, because the standby may read a replica of it. */
+function riskOf(state: quoinpb.Handover, outcome: Voiding["outcome"]): string {
+  const standby = state.standby || "a standby";
+  const unknown = `Nothing shows whether ${standby} has taken over:`;
+  if (outcome instanceof BackupError) return `${unknown} ${outcome.message}`;
+  if (outcome.says === "Taken") return `The handover was taken by ${takerOf(outcome)}.`;
+  if (outcome.says !== "Voided") return `${unknown} the stored outcome is damaged.`;
+  return `The handover is void in this storage, but ${standby} may have taken over through a replica of the storage, or by force.`;
+}
+
+/** The bump leads beyond every stored revision, and beyond what a forced promotion adds to that. */
 async function bumpOf(
-  { revisionBump }: ReopenOptions,
-  store: ArchiveStore,
+  { id, revisionBump }: ReopenOptions,
+  { place, outcome }: Voiding,
   { revision }: quoinpb.Handover,
   job: Job,
 ): Promise<number> {
-  const highest = async (): Promise<number> => {
-    const catalog = await readArchive(store);
-    const { found } = await findRelatives(store, catalog);
-    return highestIn([catalog, ...found.map(({ contents }) => contents)]);
+  let highest = revision;
+  let forcedBump = defaultBump;
+  const count = (note: HandoverNote | undefined): void => {
+    forcedBump = Math.max(forcedBump, note?.forcedBump ?? 0);
   };
-  const seen = await orFailure(highest(), job);
-  return seen instanceof BackupError ? revisionBump : raisedBump(revisionBump, revision, seen);
+  if (!(outcome instanceof BackupError)) count(outcome);
+  // What was read before a failure still counts.
+  const look = async (): Promise<void> => {
+    count(await readHandover(place, id, "ready"));
+    const catalog = await readArchive(place);
+    highest = Math.max(highest, highestIn([catalog]));
+    const { found } = await findRelatives(place, catalog);
+    highest = Math.max(highest, highestIn(found.map(({ contents }) => contents)));
+  };
+  await orFailure(look(), job);
+  return highest - revision + forcedBump + revisionBump;
 }
 
 /** Resolves to the error if the storage fails or is silent. */

@@ -3,6 +3,7 @@
 import { binarySize } from "../../lib/sizes.ts";
 import { table } from "../../lib/table.ts";
 import type { TimeLine } from "../archive/time-line.ts";
+import type { Gap } from "../archive-types.ts";
 import type { BackupProof, Lock } from "../types.ts";
 
 /** The optional fields come from the manifest. */
@@ -31,11 +32,17 @@ export interface ListedBackup {
   readonly extra?: true;
 }
 
+export interface ListedGap extends Gap {
+  /** A handover began it. Its cause stays Replaced, which older plugins know. */
+  readonly handedOver?: true;
+}
+
 /** What the archived log of one cluster can restore. */
 export interface ListedArchive extends TimeLine {
   /** `<namespace>/<name>`. */
   readonly cluster: string;
   readonly lineage: string;
+  readonly gaps: readonly ListedGap[];
 }
 
 const head = ["CLUSTER", "TIME", "REVISION", "SIZE", "STATE", "LINEAGE", "KEY", "ENCRYPTED FOR"];
@@ -81,6 +88,7 @@ const barWidth = 72;
 const gapCauses = {
   FellBehind: "the archiver fell behind",
   Replaced: "the cluster's data was replaced",
+  HandedOver: "the cluster handed over, and no write was lost",
   Missing: "a segment or a base is missing",
 } as const;
 
@@ -96,7 +104,12 @@ function drawn(archive: ListedArchive): string {
       const detail = `history ${it.history}, revisions ${it.firstRevision} to ${it.lastRevision}, bases: ${it.bases.length}`;
       return [it.from, it.to, "Restorable", detail];
     }),
-    ...gaps.map((it) => [it.from, it.to, "Gap", gapCauses[it.cause]]),
+    ...gaps.map((it) => [
+      it.from,
+      it.to,
+      "Gap",
+      gapCauses[it.handedOver ? "HandedOver" : it.cause],
+    ]),
     ...(proven
       ? [[proven.from, proven.to, "Proven", `the last replay took ${proven.restoreSeconds}s`]]
       : []),

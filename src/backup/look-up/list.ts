@@ -12,6 +12,7 @@ import { ambiguityIn } from "../choice/choose.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix, parseArtifactKey } from "../object-keys.ts";
 import type { ListJobOptions } from "../options.ts";
+import { withHandovers } from "./handed-over.ts";
 import type { ListedArchive, ListedBackup } from "./list-result.ts";
 
 export async function listBackups({ cluster }: ListJobOptions, job: Job): Promise<ListedBackup[]> {
@@ -46,7 +47,9 @@ export async function listArchives(
       const { histories } = ofFamily({ ...catalog, histories: left }, { lineage });
       for (const { contradiction: problem } of histories)
         if (problem) logger.warn("a history cannot be restored", { problem });
-      archives.push({ cluster: prefix.slice(0, -1), lineage, ...timeLineOf({ histories }) });
+      const line = timeLineOf({ histories });
+      const gaps = await withHandovers({ destination, prefix }, histories, line);
+      archives.push({ cluster: prefix.slice(0, -1), lineage, ...line, gaps });
       left = left.filter((it) => !histories.includes(it));
     }
   }

@@ -26,6 +26,7 @@ import type { Job } from "../job.ts";
 import { baseName, clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
+import { findOtherSide, naming, wasReopened } from "./handed-over.ts";
 import { findRelatives, offshootsOf, type Relatives } from "./relatives.ts";
 import { awaitSegment, growsAgain, waitFor } from "./waiting.ts";
 
@@ -74,10 +75,12 @@ export async function findTarget(
       (it) => (target?.history ?? it.id) === it.id && dueMsOf(it) > job.nowMs(),
     );
     const wait = history && target && waitFor(target, history, job.nowMs());
-    if (!isOf(error, ["TargetUnavailable"]) || !wait || history.segments.some(wait.isReached))
-      throw error;
+    if (!isOf(error, ["TargetUnavailable"])) throw error;
+    const side = await findOtherSide(store, catalog, target);
+    if (!wait || history.segments.some(wait.isReached) || side?.hasEnded(history))
+      throw naming(side, error);
     await job.steps.run("wait-for-log", () => awaitSegment(store, history, wait, job));
-    found = await reread();
+    found = await reread().catch((again: unknown) => Promise.reject(naming(side, again)));
   }
   // An idle cluster shows only with its next segment that it lives on beside the chosen one.
   const chosen = found.resolved?.history;
@@ -92,6 +95,10 @@ export async function findTarget(
   if (hasGrown || performance.now() - listedAt > staleMs) found = await reread();
   if (target === undefined && choice !== undefined)
     found = await withoutSuccessor(found, reread, job);
+  if (found.resolved !== undefined && wasReopened(found.resolved.history)) {
+    const side = await findOtherSide(store, found.catalog, target);
+    if (side?.hasTarget) found = { ...found, warnings: [...found.warnings, side.text] };
+  }
   return { ...found, resolved: found.resolved && (await fitting(store, found.resolved)) };
 }
 

@@ -41,7 +41,7 @@ const isAlone = ({ initialCluster, name }: Asked): boolean =>
  * A bump must lead beyond every revision that clients have seen. A second restore of the past would not,
  * because the first has bumped too. So if known revisions use up half of the bump, it is raised.
  */
-export const raisedBump = (bump: number, revision: number, highest: number): number =>
+const raisedBump = (bump: number, revision: number, highest: number): number =>
   bump === 0 || highest - revision <= bump / 2 ? bump : highest - revision + bump;
 
 export function bumpFor(o: Asked, revision: number, highest: number): RevisionBump {

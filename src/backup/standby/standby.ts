@@ -14,6 +14,7 @@ import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { rest } from "../wake.ts";
+import { Fitness } from "./fitness.ts";
 import { Follower } from "./follower.ts";
 import {
   type ImpatientDestination,
@@ -51,12 +52,13 @@ export async function standby(
     message: `${report.message} ${useUp(o.promoteFile)}`.trim(),
   });
   if (earlier !== undefined) return promoted(earlier);
+  const fitness = new Fitness(o, machine, given.signal);
   using file = new PromotionFile(o.promoteFile, o.name);
   // Without a state to promote, giving up would only begin the download again.
   const isHurried = (): boolean => file.asked === "Force" && replica.hasState;
   const job: StandbyJob = { ...given, destination: impatient(given.destination, isHurried) };
   await using replica = new Replica(o, job, machine);
-  const run = new StandbyRun(o, job, replica, file);
+  const run = new StandbyRun(o, job, replica, file, fitness);
   const timer = setInterval(() => run.logStatus(), Math.min(Math.max(o.intervalMs, 2000), 10_000));
   try {
     return promoted(await finishMember(o, await run.untilPromoted(), job, machine));
@@ -97,14 +99,20 @@ class StandbyRun {
   #isStorageFailing = false;
   #loggedGist = "";
 
-  constructor(o: StandbyOptions, job: StandbyJob, replica: Replica, file: PromotionFile) {
+  constructor(
+    o: StandbyOptions,
+    job: StandbyJob,
+    replica: Replica,
+    file: PromotionFile,
+    fitness: Fitness,
+  ) {
     this.#o = o;
     this.#job = job;
     this.#replica = replica;
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
-    this.#takeover = new Takeover(this.#view, replica);
+    this.#takeover = new Takeover(this.#view, replica, fitness, o.revisionBump);
   }
 
   async untilPromoted(): Promise<ReplayedData> {
@@ -173,7 +181,7 @@ class StandbyRun {
       const { held } = this.#replica;
       if (held !== undefined) {
         const isQuick = performance.now() - lookedAt < fitRoundMsMax;
-        await takeover.follow(held, this.#file.awaited, isQuick && !this.#lockOut(held));
+        await takeover.follow(held, this.#file.awaited, isQuick);
       }
       [this.#problem, this.#isStorageFailing] = [undefined, false];
       if (takeover.won !== undefined) return [];

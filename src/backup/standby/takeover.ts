@@ -12,6 +12,7 @@ import {
 } from "../archive/index.ts";
 import type { HandoverResult } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
+import type { Fitness } from "./fitness.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
 
@@ -31,6 +32,8 @@ const refusal = (message: string): BackupError => new BackupError("HandoverUsed"
 export class Takeover {
   readonly #view: ArchiveView;
   readonly #replica: Replica;
+  readonly #fitness: Fitness;
+  readonly #forcedBump: number;
   /** The ID and the entry for which the storage has shown no obstacle. */
   #checked = "";
   #durableFolder: string | undefined;
@@ -43,9 +46,11 @@ export class Takeover {
   /** Why this standby must not be promoted without force. Set only if its source has closed for a handover. */
   obstacle: string | undefined;
 
-  constructor(view: ArchiveView, replica: Replica) {
+  constructor(view: ArchiveView, replica: Replica, fitness: Fitness, forcedBump: number) {
     this.#view = view;
     this.#replica = replica;
+    this.#fitness = fitness;
+    this.#forcedBump = forcedBump;
   }
 
   /**
@@ -59,6 +64,7 @@ export class Takeover {
       this.obstacle = await this.#findObstacle(held);
       return;
     }
+    await this.#fitness.assertCanServe(held);
     const { revision } = held.replay.state.handover;
     if (await this.#advance(held, wish, isFit))
       this.won = { id: wish.id, outcome: "Taken", revision };
@@ -148,7 +154,7 @@ export class Takeover {
     // The next run must know its own claim.
     if (this.#durableFolder !== folder) await this.#replica.checkpoint(Number.POSITIVE_INFINITY);
     this.#durableFolder = folder;
-    const whole = { ...note, history, index, revision, folder };
+    const whole = { ...note, history, index, revision, folder, forcedBump: this.#forcedBump };
     return await claimHandover(this.#view.store, id, step, whole).catch((error: unknown) => {
       if (!isOf(error, ["AccessDenied"])) throw error;
       const need = "A standby that takes over must be allowed to write to its source's storage.";

@@ -33,7 +33,7 @@ export interface ClusterHandover {
   readonly revision?: number;
   /** Closed: the storage has the last entry, so the standby can take over without this cluster. */
   readonly stored?: boolean;
-  /** Reopened: whether the revision has jumped, because the standby may have taken over. */
+  /** Reopened: whether the revision has jumped, because the cluster had closed. */
   readonly bumped?: boolean;
   /** What the handover waits for, or why it has failed. */
   readonly message?: string;

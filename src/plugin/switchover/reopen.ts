@@ -31,7 +31,7 @@ export async function reopen(side: SwitchSide, line: CommandLine): Promise<numbe
         ? `${standby} HAS TAKEN OVER. Stop it first, or both clusters take writes. Its writes never reach ${title}.`
         : `If ${standby} takes over first, both clusters take writes.`;
     context.stdout(
-      `${describeChange(change)}\n${risk}\nNothing was changed. To consent, add --apply.\n`,
+      `${describeChange(change)}\n${risk}\nThe revision of a closed cluster jumps, so clients list again.\nNothing was changed. To consent, add --apply.\n`,
     );
     return 0;
   }
@@ -47,8 +47,8 @@ function story(id: string, standby: string): Story<EtcdCluster> {
     const hasEnded = ["Reopened", "Withdrawn", "Failed"].includes(phase);
     if (!(hasEnded && isSeen(cluster) && serves(cluster))) return undefined;
     const text = bumped
-      ? `The revision has jumped, because ${standby} may have taken over. Make sure that it serves no client`
-      : `${standby} has not taken over, and stays a standby. Remove its standby.takeOver`;
+      ? `The revision has jumped, because ${standby} may have taken over. Make sure that it serves no client. If it is still a standby, remove its standby.takeOver`
+      : `The revision goes on. Check that ${standby} has not taken over, and remove its standby.takeOver`;
     return { ok: true, text: `Reopened: ${text}` };
   };
   return { end, lines: (cluster) => (end(cluster) ? [] : [doing(cluster), ...problemOf(cluster)]) };

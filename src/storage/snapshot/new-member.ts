@@ -102,8 +102,10 @@ interface NewCluster {
   readonly local: Member;
 }
 
-/** Checks as etcd's config.VerifyBootstrap does, without resolving host names. */
-function planCluster(options: NewMemberOptions): NewCluster {
+/** Checks as etcd's config.VerifyBootstrap does, without resolving host names. Throws SnapshotError. */
+export function planCluster(
+  options: Pick<NewMemberOptions, "name" | "peerUrls" | "initialCluster" | "initialClusterToken">,
+): NewCluster {
   const { name } = options;
   const advertised = orThrow(parseUrls(options.peerUrls)).map((url) => url.text);
   const initial = orThrow(parseInitialCluster(options.initialCluster));

@@ -235,9 +235,12 @@ export class Site extends World {
   #reopen(id: string): JobReport {
     const outcome = this.storage.outcomes.get(id) ?? "Voided";
     this.storage.outcomes.set(id, outcome);
-    if (this.record.phase === "Closed" && outcome === "Taken")
-      this.present.revision = this.revision + 1_000_000_000;
+    const bumped = this.record.phase === "Closed";
+    if (bumped) this.present.revision = this.revision + 2_000_000_000;
     if (this.record.id === id) this.setRecord({ phase: "Reopened" });
-    return { ...done, handover: { id, outcome, revision: this.revision } };
+    return {
+      ...done,
+      handover: { id, outcome, revision: this.revision, ...(bumped && { bumped }) },
+    };
   }
 }

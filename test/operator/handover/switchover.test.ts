@@ -202,7 +202,7 @@ test("a lost quorum is recovered, and a survivor that missed the close never ser
   assert.deepEqual([a.cluster.status?.transition?.phase, phase(a)], ["Completed", "HandedOver"]);
 });
 
-test("a reopening bumps the revision only if the standby has taken over, and acts once", () => {
+test("a reopening bumps the revision of a closed cluster, and acts once", () => {
   for (const isTaken of [false, true]) {
     const [a, b] = closedPair();
     if (isTaken) run(b);
@@ -213,10 +213,7 @@ test("a reopening bumps the revision only if the standby has taken over, and act
     assert.ok(a.serves);
     run(a);
     const { bumped, revision } = a.cluster.status?.handover ?? {};
-    assert.deepEqual(
-      [phase(a), bumped, revision],
-      ["Reopened", isTaken, isTaken ? 1_000_000_050 : 50],
-    );
+    assert.deepEqual([phase(a), bumped, revision], ["Reopened", true, 2_000_000_050]);
     assert.match(a.says("Ready"), /^True Serving/);
     a.edit({ handover: handover("x") });
     assert.deepEqual(run(a), []);

@@ -209,7 +209,7 @@ export class Sites {
       site.setStatus({ handover: { id, standby: name, phase, since: this.#now, ...more } });
     if (present === undefined || present.id !== id) enter("Preparing");
     else if (reopen && present.phase !== "Reopened") {
-      enter("Reopened", { bumped: isTaken });
+      enter("Reopened", { bumped: present.phase !== "Preparing" });
       this.show(site, "Stable");
     } else if (present.phase === "Preparing") {
       enter("Closed", { revision: 41 });

@@ -119,7 +119,7 @@ test("--reopen needs --apply, and the next switchover has a new ID", async () =>
   const { id } = sites.shop.cluster.spec.handover ?? {};
   assert.match(await succeeds(sites, "switchover orders --reopen"), /both clusters take writes/);
   assert.equal(sites.writes.length, 2);
-  assert.match(await succeeds(sites, "switchover orders --reopen --apply"), /has not taken over/);
+  assert.match(await succeeds(sites, "switchover orders --reopen --apply"), /has jumped/);
   await succeeds(sites, `${forth} --apply`);
   assertFollows(sites.shop, sites.dr);
   assert.notEqual(sites.dr.cluster.spec.bootstrap?.restore?.standby?.takeOver, id);

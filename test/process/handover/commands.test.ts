@@ -1,10 +1,15 @@
 // `quoin backup hand-over` and `reopen`, with real members, archivers and standbys.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { Member } from "../../../rigs/members/member.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { seededRandom } from "../../../rigs/random.ts";
 import { until } from "../../../rigs/until.ts";
+import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
 import { type EndedJob, type RunningJob, runJob, startJob } from "../backup-rig.ts";
@@ -99,12 +104,14 @@ test("a cluster hands over under load and takes over again, with its revisions, 
     assert.equal(old.kvs[0]?.lease, lease);
     assert.ok((await source.client.lease.timeToLive(lease)).ttl > 0);
   }
+  const listing = execFileSync(join(launchers, "quoin"), ["backup", "list", first.directory]);
+  assert.match(String(listing), /Gap +the cluster handed over/);
   const used = await handOver(source, "there").ended;
   assert.deepEqual([used.code, used.report?.reason], [3, "HandoverUsed"]);
   await source.client.kv.put("still", "open");
 });
 
-test("a source closes only for a standby that answers, and reopens without a bump if none has taken over", async () => {
+test("a source closes only for a standby that answers, and jumps when it reopens although none has taken over", async () => {
   await using cluster = await startCluster(1, withV2);
   await using archiver = new Archiver(cluster.flags);
   await using stack = new AsyncDisposableStack();
@@ -134,9 +141,12 @@ test("a source closes only for a standby that answers, and reopens without a bum
   assert.equal(exact.report?.manifest?.possiblyStale, false, exact.log);
 
   assert.equal((await reopen(cluster, "two")).report?.reason, "HandoverUsed");
-  const { report } = await reopen(cluster, "one");
-  const { revision } = exact.report.manifest;
-  assert.deepEqual(report?.handover, { id: "one", outcome: "Voided", revision });
+  // Without --cluster. A replica that lacks a takeover would look just like this storage.
+  const { report } = await runJob("reopen", ...cluster.flags, "--id=one");
+  const revision = exact.report.manifest.revision + 2 * billion;
+  assert.deepEqual(report?.handover, { id: "one", outcome: "Voided", revision, bumped: true });
+  assert.match(report.warning ?? "", /m1 may have taken over/);
+  assert.deepEqual(readdirSync(cluster.directory), ["ns"]);
   assert.equal((await closing.ended).report?.reason, "HandoverUsed");
   assert.equal((await cluster.client.kv.put("open", "again")).header?.revision, revision + 1);
   standby = stack.use(new Standby(cluster, seed.flags));
@@ -150,6 +160,7 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
   await work(cluster, random);
   await archiver.complete();
   await using stack = new AsyncDisposableStack();
+  const unmoved = new Date().toISOString();
   const next = await newSeed(cluster);
   const standby = stack.use(new Standby(cluster, next.flags));
   standby.ask("TakeOver one");
@@ -160,13 +171,25 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
   stack.use(namesake).ask("TakeOver one");
   await namesake.says("the used ID", (it) => it.problem?.includes("was taken by the standby m1"));
   await namesake[Symbol.asyncDispose]();
-  const { flags } = await serve(cluster, next.member, stack);
-  await stack.use(new Archiver([...flags, "--cluster=dr/c", "--lineage=new"])).complete();
+  const { flags, client } = await serve(cluster, next.member, stack);
+  const theirs = stack.use(new Archiver([...flags, "--cluster=dr/c", "--lineage=new"]));
+  await theirs.complete();
+  const moved = new Date().toISOString();
+  const seen = (await client.kv.put("only", "there")).header!.revision;
+  await theirs.complete();
+  const find = async (name: string, to: string | number) =>
+    (await runJob("newest", cluster.directory, `--cluster=${name}`, `--to=${to}`)).report;
+  for (const to of [moved, seen])
+    assert.match((await find("ns/c", to))?.message ?? "", /has the target: --cluster=dr\/c/);
+  assert.match((await find("dr/c", unmoved))?.message ?? "", /has the target: --cluster=ns\/c/);
+
   const { report } = await reopen(cluster, "one");
-  assert.deepEqual(report?.handover, { id: "one", outcome: "Taken", revision: closedAt + billion });
+  assert.equal(report?.handover?.outcome, "Taken");
+  const { revision } = report.handover;
+  assert.ok(revision >= seen + 2 * billion, report.message);
   await archiver.says("the other writer", (it) => it.successor?.revision === closedAt);
   assert.match(report.warning ?? "", /lacks its writes/);
-  assert.equal((await reopen(cluster, "one")).report?.handover?.revision, closedAt + billion);
+  assert.equal((await reopen(cluster, "one")).report?.handover?.revision, revision);
   await work(cluster, random);
   const wanted = await stateOf(cluster.members[0]!);
   await work(cluster, random);
@@ -175,6 +198,7 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
   const restored = await seed.restore("--cluster=ns/c", `--to=${wanted.revision}`);
   assert.equal(restored.code, 0, restored.log);
   await seed.assertHas(wanted);
+  assert.match((await find("ns/c", moved))?.warning ?? "", /has the target: --cluster=dr\/c/);
 });
 
 test("a source that returns after a forced promotion names its successor", async () => {
@@ -197,4 +221,73 @@ test("a source that returns after a forced promotion names its successor", async
   const { successor } = await returned.says("a successor", (it) => it.successor);
   assert.deepEqual(successor, { cluster: "dr/c", history, revision });
   assert.equal(theirs.status?.successor, undefined);
+});
+
+test("a standby that could not serve does not answer", async () => {
+  await using cluster = await startCluster(1);
+  await using archiver = new Archiver(cluster.flags);
+  await using stack = new AsyncDisposableStack();
+  await archiver.complete();
+  const { flags, member } = await newSeed(cluster);
+  const start = (...more: string[]) => stack.use(new Standby(cluster, [...flags, ...more]));
+  const { report } = await start("--initial-advertise-peer-urls=http://127.0.0.1:1").job.ended;
+  assert.equal(report?.reason, "InvalidConfig");
+
+  const handing = stack.adopt(handOver(cluster, "one"), (it) => void it.child.kill("SIGKILL"));
+  const ofTwo = start(`--initial-cluster=m1=${member.peerUrl},m2=http://127.0.0.1:1`);
+  ofTwo.ask("TakeOver one");
+  await ofTwo.says("its members", (it) => it.problem?.includes("has 2 members"));
+  await ofTwo[Symbol.asyncDispose]();
+  ofTwo.ask("");
+  const standby = start();
+  await standby.says("that it follows", (it) => it.state === "Following");
+  const stray = join(member.dataDir, "notes");
+  writeFileSync(stray, "");
+  standby.ask("TakeOver one");
+  const { revision } = (await cluster.client.kv.put("still", "open")).header!;
+  await standby.says("the file", (it) => it.problem?.includes("notes") && it.revision === revision);
+  rmSync(stray);
+  assert.equal((await handing.ended).report?.handover?.outcome, "Taken");
+  assert.equal((await standby.job.ended).code, 0);
+});
+
+test("a source reopens through any storage, and writes only where its handover is", async () => {
+  await using cluster = await startCluster(1);
+  await using archiver = new Archiver(cluster.flags);
+  await archiver.complete();
+  const { endpoint } = cluster.members[0]!;
+  const reopenIn = async (folder: string, id: string, ...flags: string[]) =>
+    (await runJob("reopen", folder, `--endpoints=${endpoint}`, `--id=${id}`, ...flags)).report;
+  const handovers = "ns/c/archive/handovers";
+  assert.match((await reopenIn(cluster.directory, "typo"))?.warning ?? "", /not voided/);
+  assert.equal((await reopen(cluster, "early")).report?.handover?.outcome, "Voided");
+  assert.deepEqual(readdirSync(join(cluster.directory, handovers)), ["early.outcome.json"]);
+
+  const { flags } = await newSeed(cluster);
+  await using standby = new Standby(cluster, [...flags, `--bump-revision=${5 * billion}`]);
+  standby.ask("TakeOver one");
+  await handOver(cluster, "one").ended;
+  await archiver.stop("SIGKILL");
+  const archive = new ArchiveClient(cluster.client);
+  const closed = (await archive.handover(endpoint, {})).handover!;
+  const at = (name: string): string => join(cluster.folder, name);
+  cpSync(cluster.directory, at("lagging"), { recursive: true });
+  rmSync(at(`lagging/${handovers}/one.outcome.json`));
+  mkdirSync(at("empty"));
+  writeFileSync(at("file"), "");
+  let { revision } = closed;
+  for (const [name, outcome, billions] of [
+    ["lagging", "Voided", 6],
+    ["empty", "Unknown", 2],
+    ["missing", "Unknown", 2],
+    ["file", "Unknown", 2],
+  ] as const) {
+    const report = await reopenIn(at(name), "one", "--bump-revision=0");
+    revision += billions * billion;
+    assert.deepEqual(report?.handover, { id: "one", outcome, revision, bumped: true }, name);
+    const { index } = (await archive.handover(endpoint, {})).handover!;
+    await archive.handover(endpoint, { set: closed, after: index });
+  }
+  assert.deepEqual(readdirSync(at("empty")), []);
+  assert.ok(!readdirSync(cluster.folder).includes("missing"));
 });

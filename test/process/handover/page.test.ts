@@ -28,6 +28,6 @@ test("the page's commands hand a cluster over, and reopen it", async () => {
   await seed.ready();
   using moved = seed.client();
   assert.equal((await moved.kv.put("key", "changed")).header?.revision, revision + 1);
-  assert.match(await follow("Reopen"), /1000000000 added/);
+  assert.match(await follow("Reopen"), /2000000000 added/);
   assert.equal(await client.kv.getText("key"), "moved");
 });

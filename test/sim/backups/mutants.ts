@@ -142,9 +142,9 @@ export const backupMutants: readonly BackupMutant[] = [
   },
   {
     name: "reopening-never-bumps",
-    breaks: "a source that was taken over reopens with a bump",
+    breaks: "a source that had closed reopens with a bump",
     file: "backup/handover/reopen.ts",
-    find: "const bump = doubt === undefined ? 0 : await bumpOf(o, store, state, job);",
+    find: "const bump = await bumpOf(o, voiding, state, job);",
     put: "const bump = 0;",
     diesOf: /without a bump/,
     seed: "switchovers/15",

@@ -73,7 +73,7 @@ const msOf = (time = ""): number => Date.parse(time);
 
 const causes: Readonly<Record<Gap["cause"], string>> = {
   FellBehind: "the members no longer had the log",
-  Replaced: "a restore or a recovery replaced the cluster's data",
+  Replaced: "the cluster handed over, or a restore or a recovery replaced the cluster's data",
   Missing: "a segment or a base is not in the storage",
 };
 

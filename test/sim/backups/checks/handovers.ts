@@ -7,6 +7,8 @@ import type { Attempt } from "./attempt.ts";
 import { stateText } from "./claims.ts";
 
 const { PREPARED, CLOSED, REOPENED } = quoinpb.HandoverPhase;
+/** The bump of a forced promotion, and as much again for the writes after it. */
+const jumpMin = 2_000_000_000;
 
 /**
  * Whether `hand-over` may refuse an ID that has never closed `source`. It announces the ID again when the archive
@@ -26,17 +28,18 @@ export function checkHandover(
   source: Life,
   promotions: readonly Attempt[],
 ): void {
+  const [closed, reopened] = [CLOSED, REOPENED].map((phase) =>
+    source.handovers.find((it) => it.id === id && it.phase === phase),
+  );
+  if (closed && reopened && reopened.revision < closed.revision + jumpMin)
+    world.fail("one side writes", `${source} is open without a bump beyond a forced promotion`);
   const [first, second] = promotions;
   if (first === undefined) return;
   const serves = `${first.program.name} serves`;
   const fail = (how: string): void => world.fail("one side writes", `${serves}, ${how}`);
-  const [closed, reopened] = [CLOSED, REOPENED].map((phase) =>
-    source.handovers.find((it) => it.id === id && it.phase === phase),
-  );
   if (second !== undefined) fail(`and so does ${second.program.name}`);
   else if (first.report.handover?.id !== id) fail(`but not by ${id}`);
   else if (closed === undefined) fail(`and ${source} has never closed`);
-  else if (reopened?.revision === closed.revision) fail(`and ${source} is open without a bump`);
   const last = source.atIndex(closed?.index ?? Number.POSITIVE_INFINITY);
   const { hash, revision, bump } = first.restored ?? {};
   if (hash === last.hash && revision === last.revision && bump === 0) return;

@@ -89,11 +89,12 @@ function followJob(f: Facts): Plan | undefined {
   const result = report?.outcome === "Succeeded" ? report.handover : undefined;
   if (h.phase === "Reopening") {
     if (result === undefined || record === undefined || record.phase === "Closed") return undefined;
-    return enter(
-      f,
-      { ...h, phase: "Reopened", bumped: false },
-      "voided before it closed the cluster",
-    );
+    // The members may have closed and reopened between two looks.
+    const { bumped = false, revision } = result;
+    const why = bumped
+      ? `the cluster serves again, from revision ${revision}`
+      : "voided before it closed the cluster";
+    return enter(f, { ...h, phase: "Reopened", bumped, ...(bumped && { revision }) }, why);
   }
   if (h.phase === "Closed" && result?.outcome === "Taken")
     return enter(f, { ...h, phase: "HandedOver", stored: true }, `${h.standby} has taken over`);

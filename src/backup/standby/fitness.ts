@@ -1,0 +1,46 @@
+/** What a standby needs to serve, checked before its source closes (src/backup/archive/DESIGN.md#handovers). */
+
+import { planCluster } from "../../storage/snapshot/index.ts";
+import { BackupError } from "../errors.ts";
+import type { StandbyOptions } from "../options.ts";
+import { asBackupError, assertSpace } from "../restore/fetch.ts";
+import { finishedMember, identityOf, lockOut, type RestoreMachine } from "../restore/member.ts";
+import type { HeldState } from "./replica.ts";
+
+/** For the new member's log and the engine's last flush. The engine's files are linked, and not copied. */
+const finishBytes = 32 * 2 ** 20;
+
+export class Fitness {
+  readonly #options: StandbyOptions;
+  readonly #machine: RestoreMachine;
+  readonly #memberCount: number;
+
+  /** Throws InvalidConfig for flags with which no promotion could succeed. */
+  constructor(options: StandbyOptions, machine: RestoreMachine, signal: AbortSignal) {
+    this.#options = options;
+    this.#machine = machine;
+    try {
+      const { members } = planCluster({ ...options, initialClusterToken: options.token });
+      this.#memberCount = members.length;
+    } catch (error) {
+      throw asBackupError(error, signal);
+    }
+  }
+
+  /** Rejects with BackupError if a takeover would not give a cluster that serves. */
+  async assertCanServe({ replay }: HeldState): Promise<void> {
+    const options = this.#options;
+    if (this.#memberCount > 1) {
+      throw new BackupError(
+        "InvalidConfig",
+        `This standby cannot take over, because --initial-cluster has ${this.#memberCount} members, and a handover gives the data to only one. ` +
+          `Start it again with only ${options.name}, and add the others afterwards.`,
+      );
+    }
+    const noLogin = lockOut(options, replay.state.auth.store.enabled);
+    if (noLogin !== undefined) throw new BackupError("InvalidConfig", noLogin);
+    // A file may have been put into the folder since the start, such as the promotion file.
+    await finishedMember(options, identityOf(options), this.#machine);
+    await assertSpace(options.dataDir, finishBytes, "A takeover");
+  }
+}
