@@ -59,9 +59,11 @@ test(
     await applyFiles();
     assert.ok((await orders.get()).status?.startedEmpty);
     const days = ["day-1"];
+    const earlier: unknown[] = [];
     await writeAndBackUp("day-1");
     for (const day of ["day-2", "day-3"]) {
       const { lineage } = (await orders.get()).status ?? {};
+      earlier.push(lineage);
       await prepareNamespace(namespace);
       await applyFiles();
       assert.equal((await orders.get()).status?.ancestors?.[0], lineage);
@@ -71,7 +73,7 @@ test(
       days.push(day);
     }
 
-    // Retention has deleted the backups of the two earlier clusters.
+    // Of each earlier cluster, retention has left only the last backup, which stays for a week.
     const { lineage } = (await orders.get()).status ?? {};
     const listing = await execute([
       kubectlQuoin,
@@ -83,7 +85,8 @@ test(
     ]);
     const stored = (JSON.parse(listing) as { backups: ListedBackup[] }).backups;
     const shown = stored.map((it) => [it.lineage, it.state, it.recipients?.length]);
-    assert.deepEqual(shown, Array(2).fill([lineage, "Verified", 1]));
+    const wanted = [...earlier, lineage, lineage].map((it) => [it, "Verified", 1]);
+    assert.deepEqual(shown.sort(), wanted.sort());
     assert.doesNotMatch(await orders.kubectl("get", "jobs", "-o", "name"), /look-up-|backup-list-/);
   }),
 );

@@ -6,10 +6,11 @@ import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { backupsOf, replaceData, save } from "../../process/command-line/rig.ts";
 import { Site } from "../../process/undo/rig.ts";
 
-/** A letter is a put of that value, and a digit is a compaction at that revision. Then it saves. */
+/** A letter is a put of that value, "-" deletes the key, and a digit is a compaction at that revision. Then it saves. */
 async function lineageAfter(site: Site, steps: string): Promise<string> {
   for (const step of steps) {
     if (/\d/.test(step)) await site.client.kv.compact(Number(step), { physical: true });
+    else if (step === "-") await site.remove("key");
     else await site.put({ key: step });
   }
   return (await save(site, "--keep-last=1 --verify=Checksum")).lineage;
@@ -36,6 +37,15 @@ for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
     assert.equal(await lineageAfter(site, ""), lineage, "a restart");
     assert.equal((await backupsOf(site)).length, 1);
     await site.run("quoin backup restore backups --data-dir=restored --dry-run");
+  });
+
+  // The hash that a member remembers of a compaction lacks the keys that were deleted at that revision.
+  test(`${program.name} keeps its lineage if the saved revision has deleted the last key`, async () => {
+    await using site = await Site.start(program);
+    const lineage = await lineageAfter(site, "a-");
+    for (const steps of ["3", "", "b-", "5c6", "-7", "d8", "-", "9e"])
+      assert.equal(await lineageAfter(site, steps), lineage, `after "${steps}"`);
+    assert.equal((await backupsOf(site)).length, 1);
   });
 
   for (const [steps, what] of [

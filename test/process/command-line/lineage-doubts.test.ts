@@ -4,34 +4,36 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
-import { quoin } from "../../../rigs/members/member.ts";
+import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { Site } from "../undo/rig.ts";
-import { backupsOf, Daemon, replaceData, save } from "./rig.ts";
+import { Daemon, dryRun, memberOf, replaceData, reportOf, revisionsIn, save } from "./rig.ts";
 
-const revisionsIn = async (site: Site): Promise<unknown[]> =>
-  (await backupsOf(site)).map((it) => it.revision);
+const withoutId = etcd();
+const needsEtcd = { skip: !withoutId && "needs etcd" };
 
-test("a cluster that is not the last one with its ID does not join an older one", async () => {
+test(
+  "an etcd that is not the last one with its cluster ID does not join an older one",
+  needsEtcd,
+  async () => {
+    await using site = await Site.start(withoutId!);
+    await site.put({ first: "1" });
+    const { lineage } = await save(site, "--keep-last=1");
+    await replaceData(site);
+    for (const value of "abcd") await site.put({ second: value });
+    await save(site, "--keep-last=1");
+    await replaceData(site);
+    for (const value of "ab") await site.put({ third: value });
+    await site.client.kv.compact(3, { physical: true });
+    const third = await save(site, "--keep-last=1");
+    assert.deepEqual([third.lineage, await revisionsIn(site)], [`${lineage}.3`, [2, 5, 3]]);
+  },
+);
+
+test("a restore that gives a cluster its source's cluster ID spares the source's last backup", async () => {
   await using site = await Site.start(quoin);
-  await site.put({ first: "1" });
-  const { lineage } = await save(site, "--keep-last=1");
-  await replaceData(site);
-  for (const value of "abcd") await site.put({ second: value });
-  await save(site, "--keep-last=1");
-  await replaceData(site);
-  for (const value of "ab") await site.put({ third: value });
-  await site.client.kv.compact(3, { physical: true });
-  const third = await save(site, "--keep-last=1");
-  assert.deepEqual([third.lineage, await revisionsIn(site)], [`${lineage}.3`, [2, 5, 3]]);
-});
-
-test("a restore that gives a cluster its source's ID begins another lineage", async () => {
-  await using site = await Site.start(quoin);
-  const { dataDir, peerUrl, name } = site.member;
   await site.put({ a: "1" });
   const source = await save(site, "--keep-last=1");
-  const member = `--data-dir=${dataDir} --name=${name} --initial-advertise-peer-urls=${peerUrl}`;
-  const line = `quoin backup restore backups ${member} --initial-cluster-token=etcd-cluster`;
+  const line = `quoin backup restore backups ${memberOf(site)} --initial-cluster-token=etcd-cluster`;
   await replaceData(site, () => site.run(line));
   await save(site, "--keep-last=1");
   await site.put({ a: "2" });
@@ -40,7 +42,7 @@ test("a restore that gives a cluster its source's ID begins another lineage", as
   const copy = await save(site, "--keep-last=1");
   assert.deepEqual(
     [copy.lineage, copy.ancestors, await revisionsIn(site)],
-    [`${source.lineage}.2`, [source.lineage], [2, revision]],
+    [source.lineage, undefined, [2, revision]],
   );
 });
 
@@ -61,11 +63,13 @@ test("a copy of an archived member's folder does not delete its source's backups
   const source = await save(site, "--keep-last=1");
   for (const value of "abc") await clone.put({ other: value });
   const copy = await save(site, `--keep-last=1 --endpoints=${clone.member.endpoint}`);
-  assert.deepEqual([copy.ancestors, await revisionsIn(site)], [[source.lineage], [1, 2, 4]]);
+  assert.notEqual(copy.lineage, source.lineage);
+  assert.deepEqual(await revisionsIn(site), [1, 2, 4]);
+  assert.equal((await dryRun(site, "", 3)).reason, "AmbiguousSource");
 });
 
-test("without a quorum, a cluster keeps its lineage and an emptied one does not join it", async () => {
-  await using site = await Site.start(quoin);
+/** Saves a cluster without a quorum twice. Then empties it, and loses the quorum again. */
+async function emptyWithoutQuorum(site: Site): Promise<void> {
   const [port] = await freePorts(1);
   const loseQuorumAfter = async (values: string): Promise<void> => {
     for (const value of values) await site.put({ key: value });
@@ -76,7 +80,18 @@ test("without a quorum, a cluster keeps its lineage and an emptied one does not 
   assert.equal((await save(site, "--keep-last=1")).lineage, lineage);
   await replaceData(site);
   await loseQuorumAfter("xyz");
-  const { stdout } = await site.run("quoin backup save backups --keep-last=1", 1);
-  assert.match(stdout, /no quorum.*--lineage/);
+}
+
+test("without a quorum, the ID still tells an emptied cluster from the earlier one", async () => {
+  await using site = await Site.start(quoin);
+  await emptyWithoutQuorum(site);
+  assert.match((await reportOf(site, "save", "--keep-last=1")).warning ?? "", /would now refuse/);
+  assert.deepEqual(await revisionsIn(site), [3, 4]);
+});
+
+test("without a quorum, an emptied etcd needs a lineage", needsEtcd, async () => {
+  await using site = await Site.start(withoutId!);
+  await emptyWithoutQuorum(site);
+  assert.match((await reportOf(site, "save", "--keep-last=1", 1)).message, /no quorum.*--lineage/);
   assert.deepEqual(await revisionsIn(site), [3]);
 });

@@ -6,10 +6,10 @@ import { test } from "node:test";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { Site } from "../undo/rig.ts";
-import { backupsOf, Daemon, replaceData, save } from "./rig.ts";
+import { backupsOf, Daemon, dryRun, memberOf, replaceData, reportOf, save } from "./rig.ts";
 
 for (const [name, program] of Object.entries({ Quoin: quoin, etcd: etcd() })) {
-  test(`an emptied ${name} has the same ID, and its retention spares the earlier cluster`, {
+  test(`an emptied ${name} has the same cluster ID, and its retention spares the earlier cluster`, {
     skip: !program && "needs etcd",
   }, async () => {
     await using site = await Site.start(program!);
@@ -29,21 +29,31 @@ for (const [name, program] of Object.entries({ Quoin: quoin, etcd: etcd() })) {
     const { stdout } = await site.run("quoin backup restore backups --data-dir=new", 3);
     assert.match(stdout, /unrelated clusters/);
   });
+
+  // Two containers of etcd have the same cluster ID, and nothing else tells them apart.
+  test(`an empty ${name} behind two ports is one cluster only if it has an ID`, {
+    skip: !program && "needs etcd",
+  }, async () => {
+    await using site = await Site.start(program!);
+    await using proxy = await TcpProxy.start(site.member.endpoint);
+    const other = await save(site, `--endpoints=${proxy.endpoint}`);
+    assert.equal((await save(site)).lineage === other.lineage, program === quoin);
+  });
 }
 
-test("a running archiver links a restored cluster, and parts from an emptied one", async () => {
+test("a running archiver keeps its lineage through a restore, and parts from an emptied cluster", async () => {
   await using site = await Site.start(quoin);
-  const { dataDir, peerUrl, name } = site.member;
   const archiver = new Daemon(site, "quoin backup archive backups --interval=1s");
   await site.put({ a: "1" });
   await archiver.archived();
-  const member = `--data-dir=${dataDir} --name=${name} --initial-advertise-peer-urls=${peerUrl}`;
-  await replaceData(site, () => site.run(`quoin backup restore backups ${member}`));
+  await replaceData(site, () => site.run(`quoin backup restore backups ${memberOf(site)}`));
   const revision = await site.put({ a: "2" });
   assert.ok(revision > 1e9);
   await archiver.archived();
   const [first, second] = [(await backupsOf(site))[0]!, await save(site)];
-  assert.deepEqual(second.ancestors, [first.lineage]);
+  assert.equal(second.lineage, first.lineage);
+  const beforeWipe = new Date().toISOString();
+  await archiver.archived();
   const { stdout } = await site.run("quoin backup restore backups --data-dir=new/d --dry-run");
   assert.match(stdout, new RegExp(`revision ${revision}.*Nothing was changed`));
   assert.ok(!existsSync(`${site.folder}/new`));
@@ -52,9 +62,15 @@ test("a running archiver links a restored cluster, and parts from an emptied one
   await site.put({ other: "1" });
   await archiver.archived();
   assert.equal(await archiver.stop(), 0);
-  assert.equal(new Set((await backupsOf(site)).map((it) => it.lineage)).size, 3);
+  assert.equal(new Set((await backupsOf(site)).map((it) => it.lineage)).size, 2);
   const refused = await site.run("quoin backup restore backups --data-dir=new --dry-run", 3);
   assert.match(refused.stdout, /unrelated clusters/);
+  const { manifest } = await dryRun(site, `--to=${beforeWipe}`);
+  assert.equal(
+    manifest?.cluster.clusterID,
+    second.cluster.clusterID,
+    "only one history has that time",
+  );
 });
 
 test("a storage with several names needs --cluster", async () => {
@@ -65,26 +81,22 @@ test("a storage with several names needs --cluster", async () => {
   assert.match(stdout, /Choose one: --cluster=shop\/carts, --cluster=shop\/orders/);
 });
 
-test("a copy for practice does not delete its source's backups", async () => {
+test("a copy for practice deletes none of its source's backups, and a restore names the source", async () => {
   await using site = await Site.start(quoin);
-  const { dataDir, peerUrl, name } = site.member;
+  await using clone = await Site.start(quoin);
   const source = await save(site, "--keep-last=1");
-  const member = `--data-dir=${dataDir} --name=${name} --initial-advertise-peer-urls=${peerUrl}`;
-  await replaceData(site, () => site.run(`quoin backup restore backups ${member}`));
-  await save(site, "--keep-last=1");
-  const copy = await save(site, "--keep-last=1");
+  await replaceData(clone, () => reportOf(site, "restore", memberOf(clone)));
+  const ofClone = `--keep-last=1 --endpoints=${clone.member.endpoint}`;
+  await save(site, ofClone);
+  const copy = await save(site, ofClone);
   assert.deepEqual(copy.ancestors, [source.lineage]);
   assert.deepEqual(
-    (await backupsOf(site)).map((it) => it.lineage),
-    [source.lineage, copy.lineage],
+    (await backupsOf(site)).map((it) => it.key),
+    [source.key, copy.key],
   );
-});
-
-test("one ID behind two ports is two clusters, as with two containers", async () => {
-  await using site = await Site.start(quoin);
-  await using proxy = await TcpProxy.start(site.member.endpoint);
-  const other = await save(site, `--endpoints=${proxy.endpoint}`);
-  assert.notEqual((await save(site)).lineage, other.lineage);
+  const { warning = "" } = await dryRun(site, `--lineage=${source.lineage}`);
+  assert.ok(warning.includes(`--key=${source.key}`), warning);
+  assert.match((await reportOf(site, "save")).warning ?? "", /would now refuse/);
 });
 
 test("the archived log tells an emptied cluster from one whose only base is empty", async () => {

@@ -2,7 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { Hopeless, until } from "../../../rigs/until.ts";
-import type { ListedBackup } from "../../../src/backup/index.ts";
+import type { JobReport, ListedBackup, Manifest } from "../../../src/backup/index.ts";
 import type { Site } from "../undo/rig.ts";
 
 /** The backups in ./backups, oldest first. */
@@ -19,11 +19,32 @@ export async function replaceData(site: Site, fill?: () => Promise<unknown>): Pr
   await site.member.ready();
 }
 
-export const save = async (
+export const revisionsIn = async (site: Site): Promise<unknown[]> =>
+  (await backupsOf(site)).map((it) => it.revision);
+
+/** Runs a command of `quoin backup` on ./backups. */
+export const reportOf = async (
   site: Site,
+  command: string,
   more = "",
-): Promise<{ lineage: string; ancestors?: string[] }> =>
-  JSON.parse((await site.run(`quoin backup save backups ${more}`)).stdout).manifest;
+  code = 0,
+): Promise<JobReport> =>
+  JSON.parse((await site.run(`quoin backup ${command} backups ${more}`, code)).stdout);
+
+export const save = async (site: Site, more = ""): Promise<Manifest> =>
+  (await reportOf(site, "save", more)).manifest!;
+
+export const dryRun = (site: Site, more = "", code = 0): Promise<JobReport> =>
+  reportOf(site, "restore", `--data-dir=new --dry-run ${more}`, code);
+
+/** The flags with which a restore or a standby makes the data of this site's member. */
+export const memberOf = ({ member: { dataDir, name, peerUrl } }: Pick<Site, "member">): string =>
+  `--data-dir=${dataDir} --name=${name} --initial-advertise-peer-urls=${peerUrl} --initial-cluster=${name}=${peerUrl}`;
+
+/** As docs/systemd.md does it. */
+export const etcdutlRestore = (site: Pick<Site, "member">, key: string, token: string): string =>
+  `etcdutl snapshot restore backups/${key} ${memberOf(site)} --initial-cluster-token=${token} ` +
+  "--bump-revision=1000000000 --mark-compacted";
 
 /** A command that runs until it is stopped. */
 export class Daemon {
@@ -43,6 +64,12 @@ export class Daemon {
       return has(this.#log);
     };
     return until(`the log to show ${what}`, look, 180);
+  }
+
+  /** The last status that an archiver or a standby has logged. */
+  get status(): { revision?: number; history?: string; problem?: string } {
+    const line = this.#log.match(/^.*"(archive|standby) status".*\n/gm)?.at(-1);
+    return line === undefined ? {} : JSON.parse(line).status;
   }
 
   /** Resolves when an archiver has stored all writes that were acknowledged before the call. */
