@@ -37,6 +37,8 @@ export function disarmingEntries(log: RecoveredLog, logger: Logger): Entry[] {
       alarm: alarm === rpcpb.AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE",
     });
     const request = rpcpb.newInternalRaftRequest({
+      // etcd panics at a request without a header, and a member of etcd may join later.
+      header: rpcpb.newRequestHeader(),
       alarm: { action: DEACTIVATE, memberId, alarm },
     });
     const data = rpcpb.encodeInternalRaftRequest(request);

@@ -91,7 +91,8 @@ test("forceNewCluster() disarms the alarms of the members that it removes, after
   const { ACTIVATE, DEACTIVATE } = rpcpb.AlarmAction;
   const dataOf = (action: rpcpb.AlarmAction, id: bigint): Uint8Array => {
     const alarm = { action, memberId: memberId(id), alarm: rpcpb.AlarmType.CORRUPT };
-    return rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest({ alarm }));
+    const header = rpcpb.newRequestHeader();
+    return rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest({ header, alarm }));
   };
   const alarms = [...[1n, 2n, 3n].map((id) => dataOf(ACTIVATE, id)), dataOf(DEACTIVATE, 3n)].map(
     (data, i): Entry => ({ term: term(3), index: index(4 + i), type: EntryType.Normal, data }),
