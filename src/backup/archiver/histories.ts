@@ -1,6 +1,5 @@
 /** Chooses the history that an archiver writes to, or begins one. */
 
-import type { quoinpb } from "../../client/archive/index.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
@@ -19,6 +18,7 @@ import {
   readArchive,
   startOfHistory,
 } from "../archive/index.ts";
+import type { JoinedAncestry } from "../cluster/log.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { findRelatives } from "../look-up/relatives.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -174,7 +174,7 @@ export class Histories {
 /** What a new history descends from. `before` is the one that the archiver would have continued. */
 function descentOf(
   { histories }: ArchiveContents,
-  ancestry: quoinpb.Ancestry | undefined,
+  ancestry: JoinedAncestry | undefined,
   cause: HistoryRecord["cause"],
   before: ArchivedHistory | undefined,
 ): { readonly parents: string[] | undefined; readonly continues: string[] } {

@@ -20,7 +20,13 @@ import {
   readTlsFiles,
   viewOf,
 } from "../cluster/choose-member.ts";
-import { askTimeoutMs, hasEntry, joinedAncestry, probe } from "../cluster/log.ts";
+import {
+  askTimeoutMs,
+  hasEntry,
+  type JoinedAncestry,
+  joinedAncestry,
+  probe,
+} from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
 import { type Identified, identify } from "../identity/find.ts";
 import type { ArchiveOptions } from "../options.ts";
@@ -119,7 +125,7 @@ export class Members implements Disposable {
   }
 
   /** What the members remember together. Undefined if they are too old for that. Rejects if none answers. */
-  async ancestry({ members }: ClusterSurvey): Promise<quoinpb.Ancestry | undefined> {
+  async ancestry({ members }: ClusterSurvey): Promise<JoinedAncestry | undefined> {
     const asked = members.map(({ endpoint }) => probe(this.#client as Client, endpoint));
     const answers = await Promise.allSettled(asked);
     const values = answers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));

@@ -77,15 +77,13 @@ export const probe = (client: Client, endpoint: string): Promise<quoinpb.KeepRes
     { timeoutMs: askTimeoutMs },
   );
 
+export type JoinedAncestry = Pick<quoinpb.Ancestry, "held" | "past">;
+
 export function joinedAncestry(
   answers: readonly quoinpb.KeepResponse[],
-): quoinpb.Ancestry | undefined {
+): JoinedAncestry | undefined {
   const known = answers.flatMap(({ ancestry }) => ancestry ?? []);
   if (known.length === 0) return undefined;
   const all = (field: "held" | "past"): string[] => [...new Set(known.flatMap((it) => it[field]))];
-  return {
-    identity: known.find((it) => it.identity?.id)?.identity,
-    held: all("held"),
-    past: all("past"),
-  };
+  return { held: all("held"), past: all("past") };
 }
