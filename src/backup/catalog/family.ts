@@ -14,7 +14,7 @@ export const sequenceOf = (it: Ordered): number =>
   it.origin?.sequence ?? Date.parse("startTime" in it ? it.startTime : it.beginTime);
 
 export const newestFirst = (a: Manifest, b: Manifest): number =>
-  sequenceOf(b) - sequenceOf(a) || (a.key < b.key ? 1 : -1);
+  sequenceOf(b) - sequenceOf(a) || Number(a.key < b.key) - Number(a.key > b.key);
 
 /** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
 export const ancestorsMax = 16;
