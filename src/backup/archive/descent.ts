@@ -102,7 +102,10 @@ export function growthOf(
     ({ last, endMs }) => last > was.last || (last === was.last && endMs > was.endMs),
   );
   if (added.length === 0) return "None";
-  if (added.length > lateSegmentsMax || end.endMs > sinceMs + toleranceMs) return "Grown";
+  // Each archiver of the history stores the next entry once.
+  const firsts = added.filter((it) => it.level === 0 && it.after <= was.last && was.last < it.last);
+  const lateMax = lateSegmentsMax * Math.max(1, firsts.length);
+  if (added.length > lateMax || end.endMs > sinceMs + toleranceMs) return "Grown";
   return end.last > was.last ? "Late" : "None";
 }
 
@@ -131,12 +134,36 @@ export const shareBase = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   a.id === b.id ||
   a.bases.some(({ manifest }) => b.bases.some((it) => it.manifest.key === manifest.key));
 
+type Recorded = Pick<Manifest, "origin">;
+
+/** Whether their writers have recorded two lines. */
+export const areApart = ({ origin: a }: Recorded, { origin: b }: Recorded): boolean =>
+  a?.line !== undefined && b?.line !== undefined && a.line.id !== b.line.id;
+
+/** Whether their writers have recorded one line of a cluster with an ID. A copied disk has another place. */
+const areOfOneCluster = ({ origin: a }: Recorded, { origin: b }: Recorded): boolean =>
+  a?.identity !== undefined &&
+  a.line !== undefined &&
+  a.line.id === b?.line?.id &&
+  a.places?.some((it) => b.places?.includes(it)) === true;
+
+/** Whether `a` is of another line than `b`, and that line began first. Without an ID, a restore can pass for its parent. */
+const isOfOlderLine = (a: Recorded, b: Recorded): boolean =>
+  a.origin?.identity !== undefined &&
+  areApart(a, b) &&
+  (a.origin.line?.since ?? 0) < (b.origin?.line?.since ?? 0);
+
 /** Whether `later` began on the running cluster of `earlier`, with its data unchanged. */
 const continues = (later: ArchivedHistory, earlier: ArchivedHistory): boolean =>
-  later.origin?.continues?.includes(earlier.id) === true;
+  later.origin?.continues?.includes(earlier.id) ??
+  (later.record === undefined && areOfOneCluster(later, earlier));
 
 export const areOneLine = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   shareBase(a, b) || continues(a, b) || continues(b, a);
+
+/** Whether a revision means one state in both. A folder that was put back can continue a history too. */
+export const shareRevisions = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+  shareBase(a, b) || (areOneLine(a, b) && areOfOneCluster(a, b));
 
 /** Whether `later` has taken the place of `earlier`. */
 function ends(
@@ -148,7 +175,7 @@ function ends(
   // If one of two live clusters begins a history after a gap, the other stays a head.
   const isRivalOf = (it: ArchivedHistory): boolean =>
     continues(later, it) && areConcurrent(it, earlier) && !areOneLine(it, earlier);
-  return areOneLine(later, earlier) || !all.some(isRivalOf);
+  return areOneLine(later, earlier) || !(isOfOlderLine(later, earlier) || all.some(isRivalOf));
 }
 
 /** The histories with a window that no later one with a window has ended, in their order. */
@@ -185,9 +212,21 @@ export function ancestryOf(history: ArchivedHistory, all: readonly ArchivedHisto
   return [history.id, ...(history.origin?.parents ?? earlier.reverse())];
 }
 
-/** Whether their writers have recorded two lines. */
-const areApart = ({ origin: a }: Manifest, { origin: b }: ArchivedHistory): boolean =>
-  a?.line !== undefined && b?.line !== undefined && a.line.id !== b.line.id;
+/**
+ * Whether the Job of this backup could not list the storage, and yet the IDs show that it came after `revision` of `other`.
+ * A fork has the ID of its original, so its revisions show nothing.
+ */
+export function followsById(
+  backup: Manifest,
+  { origin: other }: Recorded,
+  revision: number,
+): boolean {
+  const { identity, others } = backup.origin ?? {};
+  const id = other?.line?.id;
+  if (others !== undefined || identity === undefined || id === undefined) return false;
+  if (identity.id === id) return backup.revision > revision;
+  return identity.parents?.[0] === id && (identity.parentRevision ?? 0) >= revision;
+}
 
 /** Rival: it is of another cluster, and the history has gone on beside that. */
 export type Standing = "Earlier" | "Later" | "Rival";
@@ -208,12 +247,14 @@ export function standingOf(
     return (archive?.index ?? 0) > end.last ? "Later" : "Earlier";
   const startMs = Date.parse(backup.startTime);
   if (was === undefined) {
+    if (end.revision > 0 && followsById(backup, history, end.revision)) return "Later";
     const isWhole = (origin?.others?.length ?? recordedMax.backup) < recordedMax.backup;
     const wasSeen = history.origin !== undefined && sequenceOf(history) > sequenceOf(backup);
     return !isWhole && !wasSeen && startMs > end.endMs ? "Later" : "Earlier";
   }
   // The backup is of a history that this one had replaced, so that cluster has gone on.
   if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
+  if (isOfOlderLine(backup, history)) return "Rival";
   const growth = growthOf(history, was, startMs);
   if (growth === "None") return "Later";
   if (was.differs || cluster.clusterID !== history.clusterID || areApart(backup, history))

@@ -35,6 +35,7 @@ export {
   promiseMarginMs,
   type Segment,
 } from "./names.ts";
+export { withUnlisted } from "./newest-state.ts";
 export { Promises } from "./promises.ts";
 export { type NewProof, writeProof } from "./proofs.ts";
 export {

@@ -6,9 +6,11 @@ import type { Manifest } from "../types.ts";
 import type { ArchivedHistory, ArchiveWindow } from "./contents.ts";
 import {
   ancestryOf,
+  areApart,
   areConcurrent,
   areOneLine,
   endOf,
+  followsById,
   growthSince,
   headsOf,
   isLater,
@@ -36,12 +38,16 @@ export function newestState(
   backups: readonly Manifest[],
 ): ArchivedState {
   const lines = linesOf(headsOf(among));
-  if (lines.length > 1) throw severalLines(twoClusters, lines.map(choiceOf));
-  const [head] = lines;
+  const head = lines.at(-1);
   const backup = furthestOf(
-    backups.filter((it) => head === undefined || standingOf(it, head, among) === "Later"),
+    backups.filter((it) => lines.every((line) => standingOf(it, line, among) === "Later")),
   );
-  if (head !== undefined) assertNoRival(head, among, backups);
+  // Whoever restores from this storage has chosen, also if the result archives no log.
+  const isChosen =
+    backup?.origin?.line?.parent !== undefined &&
+    among.every((it) => it.windows.length === 0 || areApart(backup, it));
+  if (lines.length > 1 && !isChosen) throw severalLines(twoClusters, lines.map(choiceOf));
+  if (head !== undefined && !isChosen) assertNoRival(head, among, backups);
   if (backup !== undefined || head === undefined) {
     const isNewer = (it: ArchivedHistory): boolean =>
       backup === undefined || standingOf(backup, it, among) !== "Later";
@@ -73,8 +79,17 @@ function furthestOf(backups: readonly Manifest[]): Manifest | undefined {
     .filter((it) => it.archive?.histories.some((id) => own.includes(id)))
     .filter((it) => indexOf(it) > Math.max(seenIndex, newest?.archive?.index ?? 0))
     .sort((a, b) => indexOf(b) - indexOf(a));
-  return further ?? newest;
+  return withUnlisted(further ?? newest, backups);
 }
+
+/** `newest`, or a later backup that a wrong clock has put before it. */
+export const withUnlisted = (
+  newest: Manifest | undefined,
+  backups: readonly Manifest[],
+): Manifest | undefined =>
+  backups
+    .filter((it) => newest !== undefined && followsById(it, newest, newest.revision))
+    .sort((a, b) => b.revision - a.revision)[0] ?? newest;
 
 /** Whether the history may have writes from after the start of `head`. */
 const isAfter = (history: ArchivedHistory, head: ArchivedHistory): boolean =>

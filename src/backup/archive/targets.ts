@@ -13,7 +13,14 @@ import {
   isOpen,
   windowsOf,
 } from "./contents.ts";
-import { areConcurrent, areOneLine, isLater, rivalsOf, shareBase, toleranceMs } from "./descent.ts";
+import {
+  areConcurrent,
+  areOneLine,
+  isLater,
+  rivalsOf,
+  shareRevisions,
+  toleranceMs,
+} from "./descent.ts";
 import { newerFormat } from "./frames.ts";
 import { spanMsOf } from "./merge.ts";
 import { newestState } from "./newest-state.ts";
@@ -187,7 +194,7 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
     );
   }
   const history = historyOf(catalog, window);
-  if (!having.every((it) => shareBase(historyOf(catalog, it), history))) {
+  if (!having.every((it) => shareRevisions(historyOf(catalog, it), history))) {
     throw new BackupError(
       "AmbiguousSource",
       `Revision ${targetRevision} is in several histories: ${described(having)}. Nothing was restored. ` +

@@ -16,6 +16,12 @@ export const sequenceOf = (it: Ordered): number =>
 export const newestFirst = (a: Manifest, b: Manifest): number =>
   sequenceOf(b) - sequenceOf(a) || Number(a.key < b.key) - Number(a.key > b.key);
 
+/** Whether the ID proves that the data was restored from nothing. */
+export const beganEmpty = ({ origin }: Pick<Manifest, "origin">): boolean =>
+  origin?.identity !== undefined &&
+  !origin.identity.isLate &&
+  origin.identity.parentRevision === undefined;
+
 /** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
 export const ancestorsMax = 16;
 

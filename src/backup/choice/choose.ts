@@ -5,6 +5,7 @@ import {
   type ArchivedState,
   resolveTarget,
   windowsOf,
+  withUnlisted,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { hasManifest, visibleDamage, type WholeBackup } from "../catalog/catalog.ts";
@@ -69,7 +70,9 @@ export function choose(
   };
   const wanted = usable.filter((it) => whyNot(it) === undefined);
   const state = resolveTarget(within(meant), {}, wanted);
-  const backup = state.resolved ? undefined : (state.backup ?? wanted[0] ?? usable[0]);
+  const backup = state.resolved
+    ? undefined
+    : (state.backup ?? withUnlisted(wanted[0], wanted) ?? usable[0]);
   const chosen = state.resolved?.history ?? backup;
   if (chosen === undefined) return { ...state, remarks: [] };
   const { warnings, remarks } = aboutOthers(chosen, asked, verified, state.warnings);

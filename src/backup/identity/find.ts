@@ -158,8 +158,11 @@ async function compare(own: RunningCluster, line: Line, asked: AskedCluster): Pr
   const backup = isHeld(own, line) ? undefined : last;
   const log = history ?? line.histories.find(({ id }) => backup?.archive?.histories.includes(id));
   const ofOwn = log?.clusterID === own.clusterID ? log : undefined;
-  if (await lacks(Math.max(backup?.revision ?? 0, ofOwn ? endOf(ofOwn).revision : 0), asked))
-    return "Other";
+  // A Job that could not list has compared nothing, so the last backup may not be the furthest.
+  const saved = line.backups
+    .filter((it) => backup && own.identity && it.origin?.identity?.id === own.identity.id)
+    .reduce((most, { revision }) => Math.max(most, revision), backup?.revision ?? 0);
+  if (await lacks(Math.max(saved, ofOwn ? endOf(ofOwn).revision : 0), asked)) return "Other";
   if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
   if (backup === undefined) return "None";
   const entry = hasItsId(own, line) && backup.origin?.entry;

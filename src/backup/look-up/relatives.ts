@@ -15,7 +15,7 @@ import {
   readHistoryRecord,
   recordedEnd,
 } from "../archive/index.ts";
-import { newestFirst, sequenceOf } from "../catalog/family.ts";
+import { beganEmpty, newestFirst, sequenceOf } from "../catalog/family.ts";
 import { readRecord } from "../catalog/records.ts";
 import { isOf, isRefusedListing } from "../errors.ts";
 import { archivePrefix, isClusterPrefix, parseRecordKey } from "../object-keys.ts";
@@ -224,6 +224,8 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
     const isTheirs = (id: string): boolean =>
       all.some((it) => [it.id, it.origin?.identity?.id].includes(id) && it.sequence < sequence);
     const nearest = parentsOf(start).find((id) => ours.has(id) || isTheirs(id));
-    return nearest === undefined ? ancestors?.includes(lineage) : ours.has(nearest);
+    if (nearest !== undefined) return ours.has(nearest);
+    // An emptied cluster still names its ancestors.
+    return ancestors?.includes(lineage) && !beganEmpty(start);
   });
 }

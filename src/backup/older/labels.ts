@@ -27,11 +27,12 @@ export function unrecordedLines(all: readonly StoredState[]): (it: StoredState) 
     const { id, isLate } = it.origin?.identity ?? {};
     const lineWith = (isIt: (other: StoredState) => boolean): string | undefined =>
       recorded.findLast(isIt)?.origin?.line?.id;
+    const hadBegun = ({ origin }: StoredState): boolean =>
+      (origin?.line?.since ?? 0) <= sequenceOf(it);
     const isNamesake = (other: StoredState): boolean =>
-      other.lineage === it.lineage &&
-      clusterIdOf(other) === clusterIdOf(it) &&
-      (other.origin?.line?.since ?? 0) <= sequenceOf(it);
-    const byId = id && lineWith(({ origin }) => origin?.identity?.id === id);
+      other.lineage === it.lineage && clusterIdOf(other) === clusterIdOf(it) && hadBegun(other);
+    // A fork has the same ID, but not the backups from before it began.
+    const byId = id && lineWith((other) => other.origin?.identity?.id === id && hadBegun(other));
     if (byId || (id && !isLate)) return byId || (id as string);
     return lineWith(isNamesake) ?? lineOfLabel(archivedAs.get(it.lineage) ?? it.lineage);
   };

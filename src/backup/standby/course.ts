@@ -15,7 +15,7 @@ import {
   provingIn,
   shareBase,
 } from "../archive/index.ts";
-import { sequenceOf } from "../catalog/family.ts";
+import { beganEmpty, sequenceOf } from "../catalog/family.ts";
 import { overlap } from "../choice/lines.ts";
 import type { DataIdentity, Manifest } from "../types.ts";
 
@@ -81,8 +81,7 @@ function isRelated(
   if (theirs && ours) {
     const idsOf = ({ id, parents = [] }: DataIdentity): string[] => [id, ...parents];
     if (overlap(idsOf(theirs), idsOf(ours))) return true;
-    // It began empty.
-    if (!theirs.isLate && theirs.parentRevision === undefined) return false;
+    if (beganEmpty(history)) return false;
   }
   if (history.record === undefined && history.origin === undefined) {
     // The record is lost, and the first base names no parents. Without other proof, it is a stranger.

@@ -1,0 +1,138 @@
+// What recorded IDs and lines decide, where times and labels cannot.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { endOf, newOrigin, readArchive } from "../../../src/backup/archive/index.ts";
+import { historyKey } from "../../../src/backup/archive/names.ts";
+import { linesIn } from "../../../src/backup/choice/lines.ts";
+import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import type { BackupOrigin, Manifest } from "../../../src/backup/types.ts";
+import { jobOn, lineage, madeManifest, prefix, store } from "../made-manifest.ts";
+import { MemoryDestination } from "../memory-destination.ts";
+import { dayMs, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
+
+type Writer = Partial<BackupOrigin>;
+
+const msOf = (second: number): number => startMs + second * 1000;
+const original = { identity: { id: "a" }, line: { id: "a", since: startMs }, places: ["here"] };
+const fork = { ...original, line: { id: "a.2", since: msOf(40) } };
+const restored = (id: string, second: number) => ({
+  identity: { id, parents: ["a"], parentRevision: 30 },
+  line: { id, since: msOf(second), parent: "a" },
+  places: [id],
+});
+const ambiguous = { code: "AmbiguousSource" };
+
+function storage() {
+  const memory = new MemoryDestination();
+  memory.nowMs = startMs + dayMs;
+  const shop = storeOn(memory);
+  const originOf = async (writer: Writer, second: number): Promise<BackupOrigin> => {
+    const contents = await readArchive(shop);
+    const known = { parents: [], others: contents.histories.map(endOf) };
+    return { ...newOrigin("backup", contents, msOf(second), known), ...writer };
+  };
+  const put = (second: number, revision: number, origin: BackupOrigin): Manifest => {
+    const manifest = madeManifest(msOf(second), { revision, origin });
+    store(memory, manifest);
+    return manifest;
+  };
+  return {
+    memory,
+    shop,
+    /** Stores a history with a base. An entry's index is also its revision and its second. */
+    async archive(writer: Writer, from: number, to: number): Promise<MadeArchiver> {
+      const origin = await originOf(writer, from);
+      const archiver = await MadeArchiver.begin(shop, { origin }, from);
+      await archiver.base(from, { origin });
+      await archiver.write(to);
+      return archiver;
+    },
+    save: async (writer: Writer, second: number, revision = second) =>
+      put(second, revision, await originOf(writer, second)),
+    saveUnlisted: (
+      { identity }: Required<Pick<Writer, "identity">>,
+      second: number,
+      revision: number,
+    ) => put(second, revision, { sequence: msOf(second), identity }),
+    newest: async () =>
+      (await runNewest({ cluster: { namespace: "shop", name: "orders" } }, jobOn(memory))).manifest
+        ?.key,
+  };
+}
+
+test("a revision in two histories needs no choice, unless the second is of a fork or a copied disk", async () => {
+  const reached = async (writer: Writer): Promise<number> => {
+    const { shop, archive } = storage();
+    const { history } = await archive(original, 0, 30);
+    await archive({ ...writer, continues: [history.id] }, 25, 40);
+    return await reach(shop, { targetRevision: 28 });
+  };
+  assert.equal(await reached(original), 28);
+  await assert.rejects(reached(fork), ambiguous);
+  await assert.rejects(reached({ ...original, places: ["there"] }), ambiguous);
+});
+
+test("two histories of one cluster are no rivals after the loss of a record", async () => {
+  const { memory, shop, archive } = storage();
+  const first = await archive(original, 0, 30);
+  const { history } = await archive(original, 31, 60);
+  await first.write(50);
+  await memory.delete(historyKey(prefix, history.id));
+  assert.equal(await reach(shop), 60);
+});
+
+for (const how of ["archive", "save"] as const) {
+  test(`an older cluster that returns to ${how} is a rival of its copy, until a restored one saves`, async () => {
+    const bucket = storage();
+    await bucket.archive(original, 0, 30);
+    await bucket.archive(restored("b", 40), 40, 50);
+    await bucket[how](original, 60, 70);
+    await assert.rejects(bucket.newest(), ambiguous);
+    const { key } = await bucket.save(restored("c", 80), 80);
+    assert.equal(await bucket.newest(), key);
+  });
+}
+
+test("each of two archivers may store two segments late, and no more", async () => {
+  const { shop, archive } = storage();
+  const first = await archive(original, 0, 30);
+  const second = first.twin();
+  await archive(restored("b", 40), 40, 50);
+  for (const last of [31, 33]) await first.write(last);
+  for (const last of [32, 34]) await second.write(last);
+  assert.equal(await reach(shop), 50);
+  await first.write(35);
+  await assert.rejects(reach(shop), ambiguous);
+});
+
+test("a backup with later writes is the newest, although its Job could not list and its clock was behind", async () => {
+  for (const how of ["archive", "save"] as const) {
+    const bucket = storage();
+    await bucket[how](original, 20, 30);
+    const { key } = bucket.saveUnlisted(original, 10, 35);
+    assert.equal(await bucket.newest(), key, how);
+  }
+});
+
+test("a backup whose Job could not list does not join a later fork", async () => {
+  const { shop, save, saveUnlisted, newest } = storage();
+  await save(original, 0);
+  saveUnlisted(original, 30, 30);
+  const { key } = await save(fork, 40, 20);
+  const sizes = linesIn(await readArchive(shop)).map(({ backups }) => backups.length);
+  assert.deepEqual([sizes, await newest()], [[2, 1], key]);
+});
+
+test("an emptied cluster of another name is no successor, although it names its ancestors", async () => {
+  const newestBeside = async (writer: Writer) => {
+    const { memory, save, newest } = storage();
+    await save(original, 30);
+    const origin = { sequence: msOf(40), ...writer };
+    const other = madeManifest(msOf(40), { lineage: "dr", ancestors: [lineage], origin });
+    store(memory, { ...other, key: other.key.replace(prefix, "dr/orders/") });
+    return await newest();
+  };
+  assert.ok(await newestBeside({ identity: { id: "b" } }));
+  await assert.rejects(newestBeside({ identity: { id: "b", isLate: true } }), ambiguous);
+});
