@@ -1,4 +1,4 @@
-// Known bugs that the backup simulator must find. Each breaks one rule of src/backup/archive/DESIGN.md.
+// Known bugs that the backup simulator must find. Each breaks one rule of src/backup/archive/DESIGN.md or src/backup/choice/DESIGN.md.
 
 export interface BackupMutant {
   readonly name: string;
@@ -29,7 +29,7 @@ export const backupMutants: readonly BackupMutant[] = [
     file: "backup/archive/descent.ts",
     find: 'if (added.length === 0) return "None";',
     put: 'if (added.length >= 0) return "None";',
-    diesOf: /went on beside it| too$/,
+    diesOf: /is its rival| too$/,
     seed: "92",
   },
   {
@@ -130,6 +130,42 @@ export const backupMutants: readonly BackupMutant[] = [
     put: "found ? start : { ...start, revision: 2 ** 52 },",
     diesOf: /no revision is repeated/,
     seed: "6",
+  },
+  {
+    name: "retention-prunes-every-line",
+    breaks: "retention keeps to its line and those that it has replaced",
+    file: "backup/retention/prune.ts",
+    find: "labelled.filter(({ manifest }) => states.has(manifest));",
+    put: "labelled;",
+    diesOf: /keeps to its line.*a backup of/,
+    seed: "plain/wipes/1",
+  },
+  {
+    name: "replaced-line-goes-at-once",
+    breaks: "the last backup of a replaced line stays for a week",
+    file: "backup/retention/own.ts",
+    find: "const graceMs = 7 * 86_400_000;",
+    put: "const graceMs = 1;",
+    diesOf: /keeps to its line.*the last backup/,
+    seed: "plain/recoveries/1",
+  },
+  {
+    name: "one-id-never-forks",
+    breaks: "a folder that was put back begins a line",
+    file: "backup/identity/line.ts",
+    find: '(evidence === "None" && isKnown)',
+    put: "isKnown",
+    diesOf: /keeps to its line/,
+    seed: "plain/rollbacks/1",
+  },
+  {
+    name: "last-head-wins",
+    breaks: "several heads are a refusal",
+    file: "backup/choice/choose.ts",
+    find: "if (heads.length > 1) throw severalHeads(heads, verified);",
+    put: "heads.reverse();",
+    diesOf: /is its rival/,
+    seed: "defaults/plain/wipes/1",
   },
   {
     name: "namesake-takes-over",

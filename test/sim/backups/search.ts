@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { BackupMutant } from "./mutants.ts";
+import { freshSeed } from "./swarm.ts";
 
 export interface BackupOutcome {
   readonly seed: string;
@@ -35,7 +36,7 @@ export class BackupSimulator implements AsyncDisposable {
   async *search(first: number, ms: number, prefix = ""): AsyncGenerator<BackupOutcome> {
     const endMs = performance.now() + ms;
     for (let seed = first; performance.now() < endMs; seed++)
-      yield await this.run(`${prefix}${seed}`);
+      yield await this.run(freshSeed(prefix, seed));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -55,7 +56,13 @@ export function backupFailureReport(o: BackupOutcome, lines = 60): string {
 }
 
 /** A change of the product changes every story, so a mutant's own seed may miss it. */
-const huntedSeedsMax = 600;
+function* huntedSeeds(own: string): Generator<string> {
+  yield own;
+  // The settings and troubles that have shown the bug once are the likeliest to show it again.
+  const [stem = own] = own.split(".");
+  for (let story = 1; story <= 300; story++) yield `${stem}.${story}`;
+  for (let seed = 1; seed <= 600; seed++) yield stem.replace(/\d+$/, String(seed));
+}
 
 /** The first run that breaks the rule with the mutant, and passes in `sound`. The mutant's own seed comes first. */
 export async function huntBackupMutant(
@@ -63,10 +70,8 @@ export async function huntBackupMutant(
   sound: BackupSimulator,
 ): Promise<BackupOutcome | undefined> {
   await using simulator = new BackupSimulator(mutant);
-  for (let seed = 0; seed <= huntedSeedsMax; seed++) {
-    const o = await simulator.run(
-      seed === 0 ? mutant.seed : mutant.seed.replace(/\d+$/, String(seed)),
-    );
+  for (const seed of huntedSeeds(mutant.seed)) {
+    const o = await simulator.run(seed);
     if (!mutant.diesOf.test(o.failure ?? "")) continue;
     if ((await sound.run(o.seed)).failure === undefined) return o;
   }

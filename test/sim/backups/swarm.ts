@@ -48,16 +48,27 @@ export interface Swarm {
   readonly upgradeMs: number;
 }
 
-/** A seed such as `clocks/twins/7` has those troubles for sure. Leaving one out changes no other draw. */
+/** A search gives some of its seeds the families that change the set-up. */
+export function freshSeed(prefix: string, number: number): string {
+  const random = new SimRandom(`backups/${number}/families`);
+  const drawn = Object.entries({ "defaults/": 40, "plain/": 25, "upgrades/": 20 }).flatMap(
+    ([family, percent]) => (random.chance(percent) && !prefix.includes(family) ? family : []),
+  );
+  return `${prefix}${drawn.join("")}${number}`;
+}
+
+/**
+ * A seed such as `clocks/twins/7` has those troubles for sure. Leaving one out changes no other draw.
+ * `7.1` is another story with the settings and troubles of `7`.
+ */
 export function drawSwarm(seed: string, without: readonly string[]): Swarm {
-  const random = new SimRandom(`backups/${seed}/swarm`);
+  const random = new SimRandom(`backups/${seed.split(".")[0]}/swarm`);
   const percent = random.pick([10, 20, 35]);
   const drawn = troubles.filter((it) => random.chance(percent) || seed.split("/").includes(it));
   const members = random.pick([1, 3] as const);
   const hasSwitchovers = seed.split("/").includes("switchovers");
   // A standby that cannot read the log does not answer, so the handover would wait for a person.
   const left = hasSwitchovers ? [...without, "damage", "loss", "keys"] : [...without];
-  const setUp = random.fork("set-up");
   const isOf = (family: (typeof families)[number]): boolean =>
     seed.split("/").includes(family) && !without.includes(family);
   const needsArchive = hasSwitchovers || ofArchives.some((it) => seed.split("/").includes(it));
@@ -82,6 +93,6 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
     troubleMs: random.pick([120_000, 200_000, 400_000]),
     isArchived,
     hasDefaults: isOf("defaults"),
-    upgradeMs: isOf("upgrades") ? setUp.pick([45_000, 100_000, 86_400_000]) : 0,
+    upgradeMs: isOf("upgrades") ? random.pick([45_000, 100_000, 86_400_000]) : 0,
   };
 }

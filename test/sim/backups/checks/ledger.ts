@@ -40,6 +40,15 @@ export interface StoredBackup extends Stored {
   manifestMs?: number;
 }
 
+export interface StoredRecord extends Stored {
+  /** The earlier histories that it names as those of the same running cluster. */
+  readonly continues: readonly string[];
+}
+
+/** Whether its Job could list the storage. */
+export const isListed = ({ manifest }: StoredBackup): boolean =>
+  manifest?.origin?.others !== undefined;
+
 export class Ledger {
   readonly writes = new Map<number, State>();
   /** The life that each history was begun for, or whose write it stored last. */
@@ -47,7 +56,7 @@ export class Ledger {
   readonly segments: StoredSegment[] = [];
   readonly backups: StoredBackup[] = [];
   /** The records that begin histories. */
-  readonly records: Stored[] = [];
+  readonly records: StoredRecord[] = [];
   /** The lives from which a standby has taken over by a handover. */
   readonly handedOver = new Set<Life>();
   /** By a handover's ID, the entry that a standby has answered. */
@@ -93,7 +102,8 @@ export class Ledger {
       for (const state of life.states) if (state.revision <= image.revision) state.isStored = true;
       add(this.backups, { ...common, life, image });
     } else if (key.includes("/archive/histories/")) {
-      add(this.records, { ...common, life: this.#lifeOf(history) });
+      const { continues = [] } = JSON.parse(Buffer.from(bytes).toString()).origin;
+      add(this.records, { ...common, continues, life: this.#lifeOf(history) });
     } else if (key.endsWith(".ready.json")) {
       const { id, index } = JSON.parse(Buffer.from(bytes).toString());
       this.answers.set(id, index);
@@ -134,6 +144,13 @@ export class Ledger {
         it.name === name &&
         (it.harmedMs ?? it.goneMs) === undefined &&
         (it.manifestMs ?? sinceMs) < sinceMs,
+    );
+  }
+
+  /** Those of a life's sound backups that a restore takes without a doubt. */
+  goodBackups(life: Life, sinceMs: number): StoredBackup[] {
+    return this.soundBackups(life.owner.name, sinceMs).filter(
+      (it) => it.life === life && it.manifest?.verified && !it.manifest.possiblyStale,
     );
   }
 

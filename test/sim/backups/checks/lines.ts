@@ -3,6 +3,7 @@
 
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
+import { isListed } from "./ledger.ts";
 
 /**
  * The archive's design promises that an archiver holds at most two segments: one under way, and one filling.
@@ -10,7 +11,7 @@ import type { Scene } from "../scene.ts";
  */
 export const lateSegments = 2;
 
-const firstStoreMs = ({ ledger }: Scene, life: Life): number =>
+export const firstStoreMs = ({ ledger }: Scene, life: Life): number =>
   ledger.outputOf(life)[0]?.storedMs ?? Number.POSITIVE_INFINITY;
 
 /** The lives under this name of which the storage has something, or had it at `sinceMs`. */
@@ -21,9 +22,44 @@ export const shownLives = (scene: Scene, name: string, sinceMs: number): Life[] 
       scene.ledger.all.some((it) => it.life === life && (it.goneMs ?? sinceMs) >= sinceMs),
     );
 
-/** Whether the name has clusters that no chain of stored `ancestors` links. */
+/** Whether these lives and all of their ancestors have had an ID from their start. */
+export const haveIds = ({ world, swarm }: Scene, lives: readonly Life[]): boolean =>
+  lives
+    .flatMap(({ descent }) => descent)
+    .every(({ startMs }) => startMs >= world.nowMs - world.elapsedMs + swarm.upgradeMs);
+
+/** The shown lives, without those that a user's choice has ended: a restore from this name whose result has saved. */
+function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
+  const { ledger, swarm } = scene;
+  const shown = shownLives(scene, name, sinceMs);
+  // The manifest of a lost backup still shows its cluster.
+  const hasLost = (life: Life): boolean => ledger.backups.some((it) => it.life === life && it.harmedMs);
+  const lives = scene.livesOf(name).filter((it) => shown.includes(it) || hasLost(it));
+  const isChoice = (life: Life): boolean => {
+    const { birth, parent, owner } = life;
+    if (birth !== "restore" || parent?.owner.name !== name) return false;
+    const labels = [owner.lineage, ...owner.ancestors];
+    return (
+      (swarm.hasDefaults || labels.includes(parent.owner.lineage)) &&
+      ledger.goodBackups(life, sinceMs).length > 0 &&
+      ledger.backups.every((it) => it.life !== life || isListed(it)) &&
+      lives.every((old) => old.id >= life.id || !mayHaveGrown(scene, old, life))
+    );
+  };
+  if (!haveIds(scene, lives) || ledger.isHarmed(name)) return lives;
+  return lives.slice(Math.max(0, lives.findLastIndex(isChoice)));
+}
+
+/** Whether the name has clusters that no chain of stored `ancestors` links. With the defaults, descent links them. */
 export function hasStrangers(scene: Scene, name: string, sinceMs: number): boolean {
-  const lives = shownLives(scene, name, sinceMs);
+  const lives = contenders(scene, name, sinceMs);
+  if (scene.swarm.hasDefaults) {
+    // Without an ID, only the histories that a restore has named show a parent.
+    const isLinked = (it: Life): boolean =>
+      it.isRelatedTo(lives[0] as Life) &&
+      (haveIds(scene, [it]) || (it.birth === "restore" && it.hasPast));
+    return !lives.slice(1).every(isLinked);
+  }
   const linking = scene.ledger.soundBackups(name, sinceMs).map(({ life }) => life.owner);
   const family = new Set(lives.slice(0, 1).map(({ owner }) => owner.lineage));
   for (const known of family) {
@@ -45,18 +81,20 @@ function mayHaveGrown(scene: Scene, earlier: Life, later: Life): boolean {
   // What a new history has seen of the others is as old as its listing.
   const late = scene.ledger.outputOf(earlier).filter(({ storedMs }) => storedMs > later.startMs);
   if (late.length === 0 || begunMs === Number.POSITIVE_INFINITY) return false;
-  // A listing does not show who stored what. So the late objects of several programs can look like growth.
-  const isOfSeveral = new Set(late.map(({ by }) => by)).size > 1;
+  // A listing shows several archivers only by segments that have the same entry. So their empty ones can look like growth.
+  const segments = scene.ledger.segments.filter((it) => late.includes(it));
+  const isOfSeveral = new Set(segments.map(({ by }) => by)).size > 1;
+  const hasEmpty = segments.some(({ after, last }) => after === last);
   return (
     earlier.endMs > later.startMs ||
-    (late.length > lateSegments && isOfSeveral) ||
+    (segments.length > lateSegments && isOfSeveral && hasEmpty) ||
     scene.clocks.during(earlier.endMs, begunMs).length > 0
   );
 }
 
 /** Whether two lines may both count as alive. A later restore ends both. */
 export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): boolean {
-  const lives = shownLives(scene, name, sinceMs);
+  const lives = contenders(scene, name, sinceMs);
   const isEnded = (a: Life, b: Life): boolean =>
     lives.some(
       (it) =>
@@ -116,6 +154,20 @@ export function sureRival(scene: Scene, later: Life, atMs: number): Life | undef
   });
 }
 
+/** An earlier life whose backups must stop a look-up: it has saved beside `later`, or no label and no descent links them. */
+export function sureRivalByBackups(scene: Scene, later: Life, atMs: number): Life | undefined {
+  const { ledger, swarm } = scene;
+  const lives = scene.livesOf(later.owner.name);
+  const [first] = ledger.goodBackups(later, atMs).filter(isListed);
+  if (first === undefined || !haveIds(scene, lives) || later.birth === "rollback") return undefined;
+  return lives.find((life) => {
+    if (life.id >= later.id || firstStoreMs(scene, life) > later.startMs) return false;
+    const backups = ledger.goodBackups(life, atMs).filter(isListed);
+    if (swarm.hasDefaults && later.birth === "empty") return backups.length > 0;
+    return !swarm.isArchived && backups.some(({ by }) => by.startMs > (first.manifestMs ?? atMs));
+  });
+}
+
 /** The lives under other names whose data comes from this name. */
 const heirsOf = (scene: Scene, name: string): Life[] =>
   scene.lives.filter(
@@ -125,15 +177,22 @@ const heirsOf = (scene: Scene, name: string): Life[] =>
 /** Whether a cluster of another name may count as the successor. One beside a source that went on does not. */
 export function mayHaveSuccessor(scene: Scene, name: string, atMs: number): boolean {
   const { ledger, clocks } = scene;
-  // A promoted cluster that is emptied still names its ancestors. So does one that an older release restored.
+  // A promoted cluster that is emptied still names its ancestors. Only an ID shows that it has none.
   const lineages = scene.livesOf(name).map(({ owner }) => owner.lineage);
   const claimants = scene.lives.filter(
-    ({ owner }) => owner.name !== name && owner.ancestors.some((it) => lineages.includes(it)),
+    (life) =>
+      life.owner.name !== name &&
+      life.owner.ancestors.some((it) => lineages.includes(it)) &&
+      !(life.birth === "empty" && haveIds(scene, [life])),
   );
   return [...heirsOf(scene, name), ...claimants].some((heir) => {
     const output = ledger.outputOf(heir);
     const begun = ledger.records.findLast(({ life }) => life === heir) ?? output.at(-1);
     if (begun === undefined) return false;
+    const hasSavedSince = (life: Life): boolean =>
+      ledger.goodBackups(life, atMs).some(({ by }) => by.startMs > begun.storedMs);
+    if (!scene.swarm.isArchived)
+      return clocks.faults.length > 0 || !scene.livesOf(name).some(hasSavedSince);
     const growth = ledger.segments.filter(
       (it) =>
         it.name === name && !it.isMerged && it.storedMs > begun.storedMs && it.storedMs < atMs,

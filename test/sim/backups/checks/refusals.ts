@@ -6,7 +6,14 @@ import type { Scene } from "../scene.ts";
 import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
 import type { StoredBackup, StoredSegment } from "./ledger.ts";
-import { hasResumed, hasStrangers, mayHaveRivals, mayHaveSuccessor, shownLives } from "./lines.ts";
+import {
+  hasResumed,
+  hasStrangers,
+  haveIds,
+  mayHaveRivals,
+  mayHaveSuccessor,
+  shownLives,
+} from "./lines.ts";
 import { isRevisionClaimed } from "./results.ts";
 
 export function checkRefusal(scene: Scene, attempt: Attempt): void {
@@ -111,10 +118,11 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const { clocks, ledger } = scene;
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
-  if (hasStrangers(scene, name, startMs)) return true;
+  if (target.kind === "newest" && hasStrangers(scene, name, startMs)) return true;
   const records = ledger.records.filter((it) => it.name === name);
-  // Without its record, a history has lost its descent. A look-up of a revision needs no order of histories.
-  const lacksRecord = records.length > 1 && records.some(({ harmedMs }) => harmedMs);
+  // Without its record, a history has lost its descent, unless its bases have an ID. A look-up of a revision needs no order of histories.
+  const lacksRecord =
+    !haveIds(scene, lives) && records.length > 1 && records.some(({ harmedMs }) => harmedMs);
   if (target.kind !== "revision" && (lacksRecord || hasResumed(scene, name))) return true;
   // A backup has found another entry in a segment. Since its loss, the history may go on with the backup's log.
   const differing = ledger
@@ -131,12 +139,23 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   }
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
-    // The design asks for --history unless the histories share a base, even if they have one log.
+    // The design asks for --history unless the histories share a base, or have one ID and continue each other.
     // A folder that was put back may have continued a history that an earlier life began.
     const isHaving = ({ key, life }: (typeof records)[number]): boolean =>
       having.includes(life) ||
       ledger.segments.some((it) => having.includes(it.life) && key.includes(it.history));
-    return having.length > 1 || ledger.records.filter(isHaving).length > 1;
+    const histories = ledger.records.filter(isHaving);
+    const areJoined = histories.every(({ continues, life }, at) =>
+      histories
+        .slice(0, at)
+        .every(
+          (it) =>
+            it.life === life &&
+            haveIds(scene, [life]) &&
+            continues.some((id) => it.key.includes(id)),
+        ),
+    );
+    return having.length > 1 || !areJoined;
   }
   const { timeMs } = target;
   // Of two that ran side by side, either may have lived until its next segment was due.

@@ -7,7 +7,15 @@ import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
 import type { Attempt } from "./attempt.ts";
 import { isDated, isSurelyBefore, stateText } from "./claims.ts";
-import { lateSegments, sureRival, sureSuccessor } from "./lines.ts";
+import { isListed, type StoredBackup } from "./ledger.ts";
+import {
+  firstStoreMs,
+  haveIds,
+  lateSegments,
+  sureRival,
+  sureRivalByBackups,
+  sureSuccessor,
+} from "./lines.ts";
 
 /** A sentence about what is wrong. */
 type Finding = string | undefined;
@@ -150,31 +158,18 @@ function wrongForNewest(
     const life = ledger.histories.get(target.history) as Life;
     return lives.some((it) => it.descent.includes(life)) ? undefined : `did not give ${life}`;
   }
-  const backups = ledger
-    .soundBackups(name, startMs)
-    .filter(({ manifest }) => manifest?.verified && !manifest.possiblyStale);
-  // A Job that cannot list cannot see that its member's folder was put back. Its base is then only unfit.
-  // Only its time orders that Job's backup. A clock that was wrong by then may have misdated either side.
-  const mayBeMisdated = (storedMs: number): boolean =>
-    scene.clocks.during(0, storedMs).some(({ role }) => role !== "standby" && role !== "storage");
-  const ordered = backups.filter(
-    ({ manifest, life, storedMs }) =>
-      manifest?.origin ||
-      (!mayBeMisdated(storedMs) && !(manifest?.archive && life.birth === "rollback")),
-  );
+  const ordered = scene
+    .livesOf(name)
+    .flatMap((life) => ledger.goodBackups(life, startMs))
+    .filter((it) => hasOrder(scene, it));
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
-  // An earlier life that begins a history after the later one has fallen silent looks like its restore.
-  // The later life's last segments then pass for those of a stopping archiver.
-  const times = ledger.outputOf(wanted).map(({ storedMs }) => storedMs);
-  const silentMs = times.at(-1 - lateSegments) ?? times.at(-1) ?? 0;
-  const hasOutlived = ledger.records.some((it) => it.life === given && it.storedMs > silentMs);
-  if (given !== wanted && !(hasOutlived && given.endMs > (times.at(-1) ?? 0)))
+  if (given !== wanted && !mayPassForLater(scene, given, wanted))
     return `gave ${given}, although ${wanted} came later and has a backup`;
-  const rival = sureRival(scene, given, startMs);
+  const rival = sureRival(scene, given, startMs) ?? sureRivalByBackups(scene, given, startMs);
   if (rival !== undefined && scene.livesOf(name).at(-1) === given)
-    return `chose ${given}, although ${rival} went on beside it`;
+    return `chose ${given}, although ${rival} is its rival`;
   // A look-up that cannot list the other names only warns.
   const successor = program.storageFaultMs === 0 && sureSuccessor(scene, given, startMs);
   if (successor) return `gave ${given}, although ${successor} has taken over from it`;
@@ -183,6 +178,41 @@ function wrongForNewest(
   );
   if (newer !== undefined) return `lacks the writes of ${newer.key}`;
   return lostWrite(scene, given, restored, startMs);
+}
+
+/** Whether anything shows where the backup stands. That is in doubt only if its Job could not list the storage. */
+function hasOrder(scene: Scene, backup: StoredBackup): boolean {
+  const { manifest, life, storedMs } = backup;
+  if (isListed(backup)) return true;
+  // The Job cannot see that its member's folder was put back. Its base is then only unfit.
+  if (manifest?.archive && life.birth === "rollback") return false;
+  // The ID and the revision order it after what the Jobs that could list have stored of its life.
+  const others = scene.ledger.backups.filter((it) => it.life === life && it !== backup);
+  const isKnown =
+    others.every(isListed) &&
+    others.some((it) => it.manifest?.verified && !(it.harmedMs ?? it.goneMs));
+  if (isKnown && life.birth !== "rollback" && haveIds(scene, [life])) return true;
+  // Only its time is left. A clock that was wrong by then may have misdated either side.
+  return scene.clocks
+    .during(0, storedMs)
+    .every(({ role }) => role === "standby" || role === "storage");
+}
+
+/** Whether `earlier` has outlived `later`, and the storage cannot show that it began first. */
+function mayPassForLater(scene: Scene, earlier: Life, later: Life): boolean {
+  const { ledger } = scene;
+  const times = ledger.outputOf(later).map(({ storedMs }) => storedMs);
+  // A copied disk looks like a move, so the original begins the new line.
+  if (later.isCopy && earlier.ranBeside(later)) return true;
+  const isKnown =
+    firstStoreMs(scene, earlier) < later.startMs && !ledger.isHarmed(later.owner.name);
+  if (isKnown && haveIds(scene, [earlier, later])) return false;
+  // The later life's last segments pass for those of a stopping archiver.
+  const silentMs = times.at(-1 - lateSegments) ?? times[0] ?? 0;
+  const begun = scene.swarm.isArchived ? ledger.records : ledger.backups;
+  return (
+    earlier.ranBeside(later) && begun.some((it) => it.life === earlier && it.storedMs > silentMs)
+  );
 }
 
 /** A write that a status from before `atMs` has called restorable, and that the state lacks. */

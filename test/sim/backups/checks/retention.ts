@@ -4,15 +4,66 @@ import type { Life } from "../model/life.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
-import type { StoredBackup, StoredSegment } from "./ledger.ts";
+import { isListed, type StoredBackup, type StoredSegment } from "./ledger.ts";
+import { haveIds } from "./lines.ts";
 
 const isScheduled = ({ manifest }: StoredBackup): boolean =>
   manifest !== undefined && manifest.archive?.extra === undefined;
+
+/** Whether a folder that was put back had a lower revision, at its first backup, than the storage had of its parent. */
+function hasSurelyForked({ ledger }: Scene, life: Life): boolean {
+  const first = ledger.backups.find((it) => it.life === life);
+  if (first === undefined || !isListed(first) || first.manifest?.possiblyStale) return false;
+  return ledger.backups.some(
+    (it) =>
+      it.life === life.parent &&
+      it.image.revision > first.image.revision &&
+      (it.manifestMs ?? first.by.startMs) < first.by.startMs,
+  );
+}
+
+/** Whether the programs of `life` may count the backups of `other` as their own. */
+function standsFor(scene: Scene, life: Life, other: Life): boolean {
+  const { birth, parent, endpoints } = life;
+  if (life === other || (other.isCopy && other.descent.includes(life))) return true;
+  if (parent === undefined) return false;
+  if (birth === "rollback") return !hasSurelyForked(scene, life) && standsFor(scene, parent, other);
+  const isReplaced = (it: Life): boolean =>
+    it.endpoints === endpoints
+      ? it.isRelatedTo(life) || !scene.swarm.hasDefaults
+      : scene.ledger.handedOver.has(it);
+  return scene.lives.slice(0, life.id).some((it) => isReplaced(it) && standsFor(scene, it, other));
+}
+
+/** A cluster deletes another one's backups only if it has replaced that, and even then leaves the last one. */
+function checkOwner(scene: Scene, backup: StoredBackup, by: Program): void {
+  const { world, ledger } = scene;
+  const { life, name, key, manifest } = backup;
+  const lives = scene.livesOf(name);
+  if (!manifest || backup.by === by || ledger.isHarmed(name) || !haveIds(scene, lives)) return;
+  const own = lives.filter(
+    (it) =>
+      it.endMs >= by.startMs &&
+      by.command.args.some((flag) => it.endpoints.some((url) => flag.includes(url))),
+  );
+  const fail = (how: string): void =>
+    world.fail(
+      "retention keeps to its line",
+      `${by.name} of ${own} deleted ${key}, ${how} ${life}`,
+    );
+  if (own.length === 0 || own.includes(life)) return;
+  if (!own.some((it) => standsFor(scene, it, life))) fail("a backup of");
+  // A folder that was put back unnoticed shares a line with its parent.
+  const isShared = lives.some((it) => it.birth === "rollback" && [it, it.parent].includes(life));
+  const isLast = !ledger.backups.some((it) => it.life === life && it.goneMs === undefined);
+  if (isLast && !isShared && scene.clocks.faults.length === 0) fail("the last backup of");
+}
 
 /** The rules go by true ages, whatever the clock of the Job that deletes. */
 export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): void {
   const { world, swarm, clocks, ledger } = scene;
   const { takenMs } = backup.image;
+  checkOwner(scene, backup, by);
   if (!isScheduled(backup) || backup.harmedMs !== undefined) return;
   // Nothing shows the true age of a backup that a wrong clock has dated.
   if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;

@@ -105,6 +105,11 @@ export class Life {
     return [this, ...(this.parent?.descent ?? [])];
   }
 
+  /** Whether it began on a copied disk, beside its original. */
+  get isCopy(): boolean {
+    return this.birth === "rollback" && this.endpoints !== this.parent?.endpoints;
+  }
+
   at(revision: number): State | undefined {
     if (this.handovers.length > 0) return this.states.find((it) => it.revision === revision);
     return this.states[revision - (this.states[0] as State).revision];

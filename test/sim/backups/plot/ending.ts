@@ -2,7 +2,7 @@
 
 import type { Attempt } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
-import { hasResumed } from "../checks/lines.ts";
+import { hasResumed, haveIds } from "../checks/lines.ts";
 import { checkBound } from "../checks/retention.ts";
 import { roundMs } from "../swarm.ts";
 import type { Stage } from "./stage.ts";
@@ -89,7 +89,8 @@ async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
   const isStraight = lives.every((it, at) => at === 0 || it.parent === lives[at - 1]);
   const isAlone = lives.every((it, at) => it.endMs <= (lives[at + 1]?.startMs ?? it.endMs));
   const isLinked = lives.every(
-    (it, at) => at === 0 || (it.owner === lives[at - 1]?.owner && it.hasPast),
+    (it, at) =>
+      at === 0 || (it.owner === lives[at - 1]?.owner && it.hasPast) || haveIds(scene, [it]),
   );
   if (!isStraight || !isAlone || !isLinked || (lives.length > 1 && ledger.isHarmed(standby.name)))
     return;

@@ -32,7 +32,10 @@ export class Turns {
       recoveries: () => this.#goBack("recovery", this.#random.pick([0, 300, 5000])),
       rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 8000, 20_000])),
       wipes: async () => this.#stage.site.replace({ birth: "empty" }),
-      twins: () => this.#twin(),
+      twins: () =>
+        !this.#stage.scene.swarm.isArchived && this.#random.chance(30)
+          ? this.#copyDisk()
+          : this.#twin(),
       strangers: () => this.#stranger(),
       promotions: () => this.#promote(),
     };
@@ -70,10 +73,24 @@ export class Turns {
     cluster.startAll();
   }
 
+  /** Sometimes a user restores a downloaded backup with etcd's tool. That keeps the ID's row, and names no histories. */
+  #byEtcdutl(name: string): Seed | undefined {
+    const [{ ledger, world }, random] = [this.#stage.scene, this.#random];
+    const backups = ledger.soundBackups(name, world.nowMs);
+    if (backups.length === 0 || !random.chance(30)) return undefined;
+    const { key, image } = random.pick(backups);
+    world.note("plot", `etcdutl restores ${key}`);
+    world.count("restore by etcdutl");
+    const restored = { ...image, bump: random.pick([0, 1_000_000_000]), past: [] };
+    return { birth: "restore", restored, isOfArchive: false };
+  }
+
   async #restoreInPlace(): Promise<void> {
     const { site, restores } = this.#stage;
     const { name } = site.owner;
-    const seed = seedOf(await restores.run({ name, target: restores.drawTarget(name) }));
+    const seed =
+      this.#byEtcdutl(name) ??
+      seedOf(await restores.run({ name, target: restores.drawTarget(name) }));
     if (seed) site.replace(seed, site.cluster.id + BigInt(this.#random.below(2)));
   }
 
@@ -84,8 +101,11 @@ export class Turns {
     stage.site.close(random.chance(50));
     await this.#sleep(0, 10_000);
     const { name } = owner;
-    const attempt = await stage.restores.run({ name, target: { kind: "newest" } });
-    const seed = seedOf(attempt);
+    const byHand = this.#byEtcdutl(name);
+    const attempt = byHand
+      ? undefined
+      : await stage.restores.run({ name, target: { kind: "newest" } });
+    const seed = byHand ?? seedOf(attempt);
     const newName = name === "dr/orders" && random.chance(60) ? "shop/orders" : name;
     const isByHand = newName === name && random.chance(30);
     const next = isByHand ? owner : stage.newOwner(newName, attempt);
@@ -124,6 +144,16 @@ export class Turns {
     const twin = stage.open(random.pick(owners), seed);
     await this.#sleep(20_000, 60_000);
     twin.close(random.chance(50));
+  }
+
+  /** A copy of the machines runs at other addresses, with the same flags. */
+  async #copyDisk(): Promise<void> {
+    const { site } = this.#stage;
+    const copy = site.copy();
+    if (copy === undefined) return;
+    const twin = this.#stage.open(site.owner, { birth: "rollback", copy });
+    await this.#sleep(20_000, 60_000);
+    twin.close(this.#random.chance(50));
   }
 
   async #stranger(): Promise<void> {
