@@ -127,7 +127,9 @@ async function lineOf(
   asked: AskedCluster,
 ): Promise<OwnLine> {
   const lines = linesIn(contents);
-  const continued = await continuedLine(own, lines, (it) => compare(own, it, asked));
+  const continued = await continuedLine(own, lines, (it, needsProof) =>
+    compare(own, it, asked, needsProof),
+  );
   if (continued !== undefined) return recordOf(own, continued, lines);
   const [likeliest] = candidatesOf(own, lines);
   // A member without a quorum may only lag.
@@ -145,7 +147,12 @@ async function lineOf(
   return newLine(own, lines, { since, parent, isHandedOver });
 }
 
-async function compare(own: RunningCluster, line: Line, asked: AskedCluster): Promise<Evidence> {
+async function compare(
+  own: RunningCluster,
+  line: Line,
+  asked: AskedCluster,
+  needsProof: boolean,
+): Promise<Evidence> {
   const { client, member, store, signal } = asked;
   const { endpoint } = member;
   if (clusterIdOf(line.newest) !== own.clusterID) return "Other";
@@ -173,7 +180,7 @@ async function compare(own: RunningCluster, line: Line, asked: AskedCluster): Pr
   if (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term) return "Other";
   // A hash reads all data, and etcd applies no writes meanwhile.
   const isUsual = own.identity ? hasItsId(own, line) : own.given !== undefined;
-  if (isUsual && isAtItsPlace(own, line)) return "None";
+  if (isUsual && !needsProof && isAtItsPlace(own, line)) return "None";
   return await compareHashes(client, endpoint, backup, signal);
 }
 

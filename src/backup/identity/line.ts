@@ -82,13 +82,16 @@ export function candidatesOf(own: RunningCluster, lines: readonly Line[]): Line[
 export async function continuedLine(
   own: RunningCluster,
   lines: readonly Line[],
-  compare: (line: Line) => Promise<Evidence>,
+  compare: (line: Line, needsProof: boolean) => Promise<Evidence>,
 ): Promise<Line | undefined> {
   let presumed: Line | undefined;
+  // The earlier lines of a place have the same ID, and may be too old to contradict a folder that was put back.
+  let needsProof = false;
   for (const [at, line] of candidatesOf(own, lines).entries()) {
-    const evidence = await compare(line);
-    const isKnown = hasItsId(own, line) || isHeld(own, line);
+    const evidence = await compare(line, needsProof);
+    const isKnown = (hasItsId(own, line) && !needsProof) || isHeld(own, line);
     if (evidence === "Same" || (evidence === "None" && isKnown)) return line;
+    needsProof ||= hasItsId(own, line) && isAtItsPlace(own, line);
     // Compaction can leave no evidence. Every nightly backup would then be a cluster of its own.
     const isLikely = at === 0 && (hasItsLabel(own, line) || isAtItsPlace(own, line));
     if (evidence === "None" && isLikely && !hasLeft(own, line)) presumed = line;

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { endOf, newOrigin, readArchive } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
 import { linesIn } from "../../../src/backup/choice/lines.ts";
+import { continuedLine } from "../../../src/backup/identity/line.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import type { BackupOrigin, Manifest } from "../../../src/backup/types.ts";
 import { jobOn, lineage, madeManifest, prefix, store } from "../made-manifest.ts";
@@ -135,4 +136,23 @@ test("an emptied cluster of another name is no successor, although it names its 
   };
   assert.ok(await newestBeside({ identity: { id: "b" } }));
   await assert.rejects(newestBeside({ identity: { id: "b", isLate: true } }), ambiguous);
+});
+
+test("a folder that is put back a second time returns to the first line only with proof", async () => {
+  const { shop, save } = storage();
+  await save(original, 30);
+  await save(fork, 40, 20);
+  const lines = linesIn(await readArchive(shop));
+  const own = {
+    ...original,
+    prefix,
+    clusterID: "1",
+    stem: "1",
+    held: [],
+    past: [],
+    given: undefined,
+  };
+  const continued = (ofFirst: "None" | "Same") =>
+    continuedLine(own, lines, async ({ id }) => (id === "a" ? ofFirst : "Other"));
+  assert.deepEqual([await continued("None"), await continued("Same")], [undefined, lines[0]]);
 });

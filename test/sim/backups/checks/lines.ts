@@ -33,7 +33,8 @@ function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
   const { ledger, swarm } = scene;
   const shown = shownLives(scene, name, sinceMs);
   // The manifest of a lost backup still shows its cluster.
-  const hasLost = (life: Life): boolean => ledger.backups.some((it) => it.life === life && it.harmedMs);
+  const hasLost = (life: Life): boolean =>
+    ledger.backups.some((it) => it.life === life && it.harmedMs);
   const lives = scene.livesOf(name).filter((it) => shown.includes(it) || hasLost(it));
   const isChoice = (life: Life): boolean => {
     const { birth, parent, owner } = life;
