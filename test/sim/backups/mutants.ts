@@ -30,7 +30,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: 'if (added.length === 0) return "None";',
     put: 'if (added.length >= 0) return "None";',
     diesOf: /is its rival| too$/,
-    seed: "92",
+    seed: "92.2",
   },
   {
     name: "backup-keeps-first-listing",
@@ -138,7 +138,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "labelled.filter(({ manifest }) => states.has(manifest));",
     put: "labelled;",
     diesOf: /keeps to its line.*a backup of/,
-    seed: "plain/wipes/1",
+    seed: "plain/wipes/12382",
   },
   {
     name: "replaced-line-goes-at-once",
@@ -147,7 +147,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const graceMs = 7 * 86_400_000;",
     put: "const graceMs = 1;",
     diesOf: /keeps to its line.*the last backup/,
-    seed: "plain/recoveries/1",
+    seed: "plain/recoveries/71",
   },
   {
     name: "one-id-never-forks",
@@ -156,7 +156,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: '(evidence === "None" && isKnown)',
     put: "isKnown",
     diesOf: /keeps to its line/,
-    seed: "plain/rollbacks/1",
+    seed: "plain/rollbacks/605",
   },
   {
     name: "last-head-wins",
@@ -165,7 +165,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (heads.length > 1) throw severalHeads(heads, verified);",
     put: "heads.reverse();",
     diesOf: /is its rival/,
-    seed: "defaults/plain/wipes/1",
+    seed: "defaults/plain/wipes/1.2",
   },
   {
     name: "namesake-takes-over",

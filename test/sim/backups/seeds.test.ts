@@ -18,7 +18,11 @@ test("the fixed seeds have every kind of trouble", () => {
 
 const handoverSeeds = ["1", "1798626553700", "1798719441897"].map((it) => `switchovers/${it}`);
 
-for (const seed of [...seeds, ...handoverSeeds]) {
+const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map(
+  (it) => `${it}/restores/rollbacks/wipes/twins/2`,
+);
+
+for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

@@ -105,8 +105,16 @@ export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): bool
         !scene.ledger.isHarmed(name) &&
         [a, b].every((old) => !mayHaveGrown(scene, old, it)),
     );
+  // A folder that was put back may go on with a line that began before the other life.
+  const isOlderFolder = ({ birth, parent }: Life, than: Life): boolean =>
+    birth === "rollback" &&
+    parent !== undefined &&
+    parent !== than &&
+    (parent.id < than.id || isOlderFolder(parent, than));
   return lives.some((a) =>
-    lives.some((b) => a.id < b.id && mayHaveGrown(scene, a, b) && !isEnded(a, b)),
+    lives.some(
+      (b) => a.id < b.id && (mayHaveGrown(scene, a, b) || isOlderFolder(b, a)) && !isEnded(a, b),
+    ),
   );
 }
 
