@@ -64,14 +64,14 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   };
 }
 
-interface Upload {
+interface Uploaded {
   /** With the defaults that depend on the cluster. */
   readonly o: SaveOptions;
   readonly stored: Manifest;
   readonly before: ArchiveContents | undefined;
 }
 
-async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<Upload> {
+async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<Uploaded> {
   let o = given;
   let line: string | undefined;
   // Prune early only for a full storage, and only once. Other failures delete nothing.
@@ -85,7 +85,7 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
   };
   let before = await contentsBefore(o, job);
   const listedMs = performance.now();
-  const attempt = async (client: Client, member: ChosenMember): Promise<Upload> => {
+  const attempt = async (client: Client, member: ChosenMember): Promise<Uploaded> => {
     await assertNotHandedOver(o, job, member);
     const asked = { ...job, client, member, store: storeOf(o, job) };
     const { labels, origin: identified } = await identify(given, before, asked);

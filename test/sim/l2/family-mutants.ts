@@ -360,8 +360,8 @@ export const familyMutants: readonly ServerMutant[] = [
     seed: "bare/behind/quotas/mutant/2",
     breaks: "a snapshot carries the quotas",
     file: "storage/backend/meta.ts",
-    find: "[handoverRow, quotasRow]",
-    put: "[handoverRow]",
+    find: "[handoverRow, identityRow, quotasRow]",
+    put: "[handoverRow, identityRow]",
     diesOf: /has the tenants/,
   },
   {
