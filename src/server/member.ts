@@ -16,7 +16,7 @@ import type { Archive } from "./archive/archive.ts";
 import type { Authority } from "./auth/index.ts";
 import type { Booted } from "./boot/boot.ts";
 import type { Caller } from "./caller.ts";
-import { capabilitiesOf, lockCapability } from "./capabilities.ts";
+import { lockCapability, membersWithout } from "./capabilities.ts";
 import type { Caps } from "./clients/caps.ts";
 import type { Clients } from "./clients/clients.ts";
 import type { Gate } from "./clients/gate.ts";
@@ -370,9 +370,8 @@ export class Member implements TransportHandler {
   /** Whether every other member answers, and protects a won lock from a late withdrawal. */
   async allProtectLocks(): Promise<boolean> {
     const { state, askPeer, options } = this.#parts;
-    const others = state.cluster.members().filter(({ id }) => id !== this.id);
-    const asked = others.map((other) => capabilitiesOf(other, askPeer, options.electionMs));
-    return (await Promise.all(asked)).every((it) => it?.["locks"] === lockCapability.locks);
+    const asker = { id: this.id, state, askPeer, timeoutMs: options.electionMs };
+    return (await membersWithout(lockCapability, "0.10", asker)).length === 0;
   }
 
   /** Waits until everything committed before this call is applied here. */
