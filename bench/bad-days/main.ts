@@ -1,11 +1,11 @@
 // What clients see while Quoin and etcd go through the same troubles. It needs root.
 //
 //   npm run bench -- bad-days [--only REGEX] [--runs 1,2,3] [--resume] [--docs]
-//                             [--at-once 4] [--seconds N] [--rate N] [--out .out/bench/bad-days]
+//                             [--at-once 6] [--seconds N] [--rate N] [--out .out/bench/bad-days]
 //
 // The exit code is 1 if Quoin is worse in a cell, or if a trial fails.
 
-import { execFile } from "node:child_process";
+import { type ChildProcess, execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -36,7 +36,7 @@ const { values } = parseArgs({
     runs: { type: "string", default: "1,2,3" },
     resume: { type: "boolean", default: false },
     docs: { type: "boolean", default: false },
-    "at-once": { type: "string", default: "4" },
+    "at-once": { type: "string", default: "6" },
     seconds: { type: "string" },
     rate: { type: "string" },
     out: { type: "string", default: join(root, ".out", "bench", "bad-days") },
@@ -105,16 +105,33 @@ function keptOutcome(trial: Trial): Outcome | undefined {
   }
 }
 
+/** The running trials, and whether each waits for the others. */
+const waits = new Map<ChildProcess, boolean>();
+
+function note(child: ChildProcess, state: "waiting" | "ended"): void {
+  if (state === "ended") waits.delete(child);
+  else waits.set(child, true);
+  if (![...waits.values()].every(Boolean)) return;
+  for (const it of waits.keys()) {
+    waits.set(it, false);
+    it.stdin?.write("\n");
+  }
+}
+
 /** Keeps the outcome, and returns the evidence or the failure. */
 async function measure(trial: Trial): Promise<string> {
   mkdirSync(trial.folder, { recursive: true });
   const command = [process.execPath, join(import.meta.dirname, "trial.ts"), JSON.stringify(trial)];
   try {
     // SIGTERM lets the trial end its members, however this process ends.
-    const { stdout } = await promisify(execFile)("setpriv", ["--pdeathsig", "TERM", ...command], {
+    const running = promisify(execFile)("setpriv", ["--pdeathsig", "TERM", ...command], {
       timeout: trialTimeoutMs,
     });
-    const outcome: Outcome = JSON.parse(stdout);
+    const { child } = running;
+    waits.set(child, false);
+    child.stdout?.on("data", (text: string) => text === "waiting\n" && note(child, "waiting"));
+    const { stdout } = await running.finally(() => note(child, "ended"));
+    const outcome: Outcome = JSON.parse(stdout.slice(stdout.indexOf("{")));
     writeFileSync(
       outcomeFile(trial),
       JSON.stringify({ ...outcome, conditions: conditionsOf(trial) }, undefined, 2),
@@ -139,18 +156,26 @@ const trials = runs
 for (const trial of trials) rmSync(outcomeFile(trial), { force: true });
 
 let ended = 0;
-async function work(queue: Trial[]): Promise<void> {
-  for (let trial = queue.shift(); trial !== undefined; trial = queue.shift()) {
-    const note = await measure(trial);
+async function work(queue: Trial[], size: number): Promise<void> {
+  const one = async (trial: Trial): Promise<void> => {
+    const result = await measure(trial);
     console.error(
-      `${++ended} of ${trials.length}, ${trial.program.name}, ${trial.row.name}: ${note}`,
+      `${++ended} of ${trials.length}, ${trial.program.name}, ${trial.row.name}: ${result}`,
     );
-  }
+  };
+  while (queue.length > 0) await Promise.all(queue.splice(0, size).map(one));
 }
 
+// Rows of equal length share a group, so that few trials wait.
 const sideBySide = trials.filter(({ row }) => !runsAlone(row));
-await Promise.all(Array.from({ length: atOnce }, () => work(sideBySide)));
-await work(trials.filter(({ row }) => runsAlone(row)));
+await work(
+  sideBySide.sort((a, b) => a.row.seconds - b.row.seconds),
+  atOnce,
+);
+await work(
+  trials.filter(({ row }) => runsAlone(row)),
+  1,
+);
 
 const outcomesOf = (row: Row, program: Program): (Outcome | undefined)[] =>
   runs.map((run) => keptOutcome(trialOf(row, program, run)));

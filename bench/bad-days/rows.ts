@@ -57,8 +57,8 @@ export interface Row {
 const usual: Traffic = {
   members: 3,
   kinds: ["all", "one", "http"],
-  putsPerSecond: 5,
-  getsPerSecond: 5,
+  putsPerSecond: 2,
+  getsPerSecond: 2,
   valueBytes: 256,
   timeoutMs: 5000,
 };

@@ -2,6 +2,7 @@
 // Each trial has its own process, so that the set-up of another one cannot stall its proxies and timers.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { begun, finish } from "../../rigs/load.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
@@ -57,6 +58,12 @@ function errorsOf(sightings: readonly Sighting[], traffic: Traffic): Outcome["er
   return errors;
 }
 
+/** Waits until the trials beside this one have come as far. Starting and removing a cluster would disturb their figures. */
+async function meetOthers(): Promise<void> {
+  console.log("waiting");
+  await once(process.stdin, "data");
+}
+
 async function run(trial: Trial): Promise<Outcome> {
   const {
     row,
@@ -65,6 +72,7 @@ async function run(trial: Trial): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();
   const stage = await createStage(trial, stack);
   const members = stage.hosts.map(({ member }) => member);
+  await meetOthers();
   const clients = stage.load(
     stage.hosts,
     "-workload=steady",
@@ -109,7 +117,10 @@ async function run(trial: Trial): Promise<Outcome> {
   checkNoEscape(row, sightings, span);
   for (const member of members) assert(member.running, `a member has ended:\n${member.logTail(5)}`);
   const counts = Object.fromEntries(traffic.kinds.map((kind) => [kind, count(kind)]));
-  return { counts, evidence, idleShare: processors().idle, errors: errorsOf(sightings, traffic) };
+  const idleShare = processors().idle;
+  await meetOthers();
+  process.stdin.destroy();
+  return { counts, evidence, idleShare, errors: errorsOf(sightings, traffic) };
 }
 
 exitOnSignals();
