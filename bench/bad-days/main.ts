@@ -1,7 +1,7 @@
 // What clients see while Quoin and etcd go through the same troubles. It needs root.
 //
 //   npm run bench -- bad-days [--only REGEX] [--runs 1,2,3] [--resume] [--docs]
-//                             [--at-once 6] [--seconds N] [--rate N] [--out .out/bench/bad-days]
+//                             [--at-once 4] [--seconds N] [--rate N] [--out .out/bench/bad-days]
 //
 // The exit code is 1 if Quoin is worse in a cell, or if a trial fails.
 
@@ -36,7 +36,7 @@ const { values } = parseArgs({
     runs: { type: "string", default: "1,2,3" },
     resume: { type: "boolean", default: false },
     docs: { type: "boolean", default: false },
-    "at-once": { type: "string", default: "6" },
+    "at-once": { type: "string", default: "4" },
     seconds: { type: "string" },
     rate: { type: "string" },
     out: { type: "string", default: join(root, ".out", "bench", "bad-days") },
