@@ -112,9 +112,9 @@ function note(child: ChildProcess, state: "waiting" | "ended"): void {
   if (state === "ended") waits.delete(child);
   else waits.set(child, true);
   if (![...waits.values()].every(Boolean)) return;
-  for (const it of waits.keys()) {
+  for (const [turn, it] of [...waits.keys()].entries()) {
     waits.set(it, false);
-    it.stdin?.write("\n");
+    it.stdin?.write(`${turn}\n`);
   }
 }
 

@@ -16,6 +16,8 @@ import { createStage, type Trial } from "./stage.ts";
 import { cause } from "./troubles.ts";
 
 const warmUpMs = 3000;
+/** Catching up takes processor time, so the troubles of several trials must not end together. */
+const staggerMs = 2500;
 /** A trouble is in place after this time. */
 const onsetMs = 1000;
 /** The clients must be well for so long. In that time, each also learns whether its lease is left. */
@@ -58,10 +60,13 @@ function errorsOf(sightings: readonly Sighting[], traffic: Traffic): Outcome["er
   return errors;
 }
 
-/** Waits until the trials beside this one have come as far. Starting and removing a cluster would disturb their figures. */
-async function meetOthers(): Promise<void> {
+/**
+ * Waits until the trials beside this one have come as far, and returns its number among them.
+ * Starting and removing a cluster would disturb their figures.
+ */
+async function meetOthers(): Promise<number> {
   console.log("waiting");
-  await once(process.stdin, "data");
+  return Number(String(await once(process.stdin, "data")));
 }
 
 async function run(trial: Trial): Promise<Outcome> {
@@ -72,7 +77,7 @@ async function run(trial: Trial): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();
   const stage = await createStage(trial, stack);
   const members = stage.hosts.map(({ member }) => member);
-  await meetOthers();
+  await delay(staggerMs * (await meetOthers()));
   const clients = stage.load(
     stage.hosts,
     "-workload=steady",
