@@ -2,6 +2,7 @@
 // Each trial has its own process, so that the set-up of another one cannot stall its proxies and timers.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { begun, finish } from "../../rigs/load.ts";
 import { watchProcessors } from "../../rigs/processors.ts";
@@ -15,6 +16,8 @@ import { createStage, type Trial } from "./stage.ts";
 import { cause } from "./troubles.ts";
 
 const warmUpMs = 3000;
+/** Catching up takes processor time, so the troubles of several trials must not end together. */
+const staggerMs = 2500;
 /** A trouble is in place after this time. */
 const onsetMs = 1000;
 /** The clients must be well for so long. In that time, each also learns whether its lease is left. */
@@ -57,6 +60,15 @@ function errorsOf(sightings: readonly Sighting[], traffic: Traffic): Outcome["er
   return errors;
 }
 
+/**
+ * Waits until the trials beside this one have come as far, and returns its number among them.
+ * Starting and removing a cluster would disturb their figures.
+ */
+async function meetOthers(): Promise<number> {
+  console.log("waiting");
+  return Number(String(await once(process.stdin, "data")));
+}
+
 async function run(trial: Trial): Promise<Outcome> {
   const {
     row,
@@ -65,6 +77,7 @@ async function run(trial: Trial): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();
   const stage = await createStage(trial, stack);
   const members = stage.hosts.map(({ member }) => member);
+  await delay(staggerMs * (await meetOthers()));
   const clients = stage.load(
     stage.hosts,
     "-workload=steady",
@@ -109,7 +122,10 @@ async function run(trial: Trial): Promise<Outcome> {
   checkNoEscape(row, sightings, span);
   for (const member of members) assert(member.running, `a member has ended:\n${member.logTail(5)}`);
   const counts = Object.fromEntries(traffic.kinds.map((kind) => [kind, count(kind)]));
-  return { counts, evidence, idleShare: processors().idle, errors: errorsOf(sightings, traffic) };
+  const idleShare = processors().idle;
+  await meetOthers();
+  process.stdin.destroy();
+  return { counts, evidence, idleShare, errors: errorsOf(sightings, traffic) };
 }
 
 exitOnSignals();
