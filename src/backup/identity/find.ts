@@ -126,7 +126,9 @@ async function lineOf(
   contents: ArchiveContents,
   asked: AskedCluster,
 ): Promise<OwnLine> {
-  const lines = linesIn(contents);
+  const all = linesIn(contents);
+  const begun = await begunUnlisted(own, all, asked);
+  const lines = begun ? all.filter((it) => it.since < begun.since) : all;
   const continued = await continuedLine(own, lines, (it, needsProof) =>
     compare(own, it, asked, needsProof),
   );
@@ -142,9 +144,21 @@ async function lineOf(
     );
   }
   const parent = parentOf(own, lines) ?? (await parentByHash(own, lines, asked));
-  const since = nextSequence(contents, asked.nowMs());
+  const since = begun?.since ?? nextSequence(contents, asked.nowMs());
   const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked.store));
   return newLine(own, lines, { since, parent, isHandedOver });
+}
+
+/** The cluster's line, if only Jobs that could not list have stored there. Its parent is then still to be found. */
+async function begunUnlisted(
+  own: RunningCluster,
+  lines: readonly Line[],
+  asked: AskedCluster,
+): Promise<Line | undefined> {
+  const [line, fork] = lines.filter((it) => hasItsId(own, it));
+  if (!own.given || !line || fork || line.isOlder) return undefined;
+  if (line.states.some(({ origin }) => origin?.line)) return undefined;
+  return (await compare(own, line, asked, false)) === "Other" ? undefined : line;
 }
 
 async function compare(

@@ -225,6 +225,9 @@ function startsIn(relative: Relative, own: Relative, { lineage }: Descendant) {
       all.some((it) => [it.id, it.origin?.identity?.id].includes(id) && it.sequence < sequence);
     const nearest = parentsOf(start).find((id) => ours.has(id) || isTheirs(id));
     if (nearest !== undefined) return ours.has(nearest);
+    // Default lineages repeat under other names, so the ancestor may be the relative's own.
+    if (start.lineage !== lineage && descendantsIn(contents).some((it) => it.lineage === lineage))
+      return false;
     // An emptied cluster still names its ancestors.
     return ancestors?.includes(lineage) && !beganEmpty(start);
   });

@@ -156,3 +156,12 @@ test("a folder that is put back a second time returns to the first line only wit
     continuedLine(own, lines, async ({ id }) => (id === "a" ? ofFirst : "Other"));
   assert.deepEqual([await continued("None"), await continued("Same")], [undefined, lines[0]]);
 });
+
+test("a cluster of another name is no successor by an ancestor that its own name has", async () => {
+  const { memory, save, newest } = storage();
+  const { key } = await save(original, 30);
+  const child = madeManifest(msOf(40), { lineage: "child", ancestors: [lineage] });
+  for (const it of [child, madeManifest(msOf(50))])
+    store(memory, { ...it, key: it.key.replace(prefix, "dr/orders/"), ancestors: [lineage] });
+  assert.equal(await newest(), key);
+});

@@ -39,7 +39,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (performance.now() - listedMs > toleranceMs)",
     put: "if (performance.now() < listedMs)",
     diesOf: /AmbiguousSource/,
-    seed: "1798599749673",
+    seed: "cut-off/wipes/2418",
   },
   {
     name: "successor-is-ignored",
@@ -157,6 +157,15 @@ export const backupMutants: readonly BackupMutant[] = [
     put: "isKnown",
     diesOf: /keeps to its line/,
     seed: "plain/rollbacks/605",
+  },
+  {
+    name: "unlisted-line-has-no-parent",
+    breaks: "the first Job that can list records the parent",
+    file: "backup/identity/find.ts",
+    find: "await begunUnlisted(own, all, asked);",
+    put: "undefined;",
+    diesOf: /AmbiguousSource/,
+    seed: "plain/outages/restores/strangers/858.23",
   },
   {
     name: "last-head-wins",

@@ -48,6 +48,8 @@ export class Program extends Actor {
   readonly children: Program[] = [];
   /** The last time that the storage failed it, or was slow. */
   storageFaultMs = 0;
+  /** Its calls to members get no answer until then. */
+  cutOffUntilMs = 0;
   readonly #stop = new AbortController();
   readonly #end: (report: JobReport | undefined) => void;
   #lastLine = "";

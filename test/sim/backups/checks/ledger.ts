@@ -47,7 +47,7 @@ export interface StoredRecord extends Stored {
 
 /** Whether its Job could list the storage. */
 export const isListed = ({ manifest }: StoredBackup): boolean =>
-  manifest?.origin?.others !== undefined;
+  manifest?.origin?.line !== undefined;
 
 export class Ledger {
   readonly writes = new Map<number, State>();

@@ -28,6 +28,10 @@ export const haveIds = ({ world, swarm }: Scene, lives: readonly Life[]): boolea
     .flatMap(({ descent }) => descent)
     .every(({ startMs }) => startMs >= world.nowMs - world.elapsedMs + swarm.upgradeMs);
 
+/** Whether a clock that dates backups or log had been wrong by this time. */
+export const mayBeMisdated = ({ clocks }: Scene, atMs: number): boolean =>
+  clocks.during(0, atMs).some(({ role }) => role !== "standby" && role !== "storage");
+
 /** The shown lives, without those that a user's choice has ended: a restore from this name whose result has saved. */
 function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
   const { ledger, swarm } = scene;
@@ -42,8 +46,9 @@ function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
     const labels = [owner.lineage, ...owner.ancestors];
     return (
       (swarm.hasDefaults || labels.includes(parent.owner.lineage)) &&
-      ledger.goodBackups(life, sinceMs).length > 0 &&
-      ledger.backups.every((it) => it.life !== life || isListed(it)) &&
+      ledger.goodBackups(life, sinceMs).some(isListed) &&
+      // Only its time orders a backup whose Job could not list.
+      ledger.backups.every((it) => isListed(it) || !mayBeMisdated(scene, it.storedMs)) &&
       lives.every((old) => old.id >= life.id || !mayHaveGrown(scene, old, life))
     );
   };

@@ -12,6 +12,7 @@ import {
   firstStoreMs,
   haveIds,
   lateSegments,
+  mayBeMisdated,
   sureRival,
   sureRivalByBackups,
   sureSuccessor,
@@ -193,9 +194,7 @@ function hasOrder(scene: Scene, backup: StoredBackup): boolean {
     others.some((it) => it.manifest?.verified && !(it.harmedMs ?? it.goneMs));
   if (isKnown && life.birth !== "rollback" && haveIds(scene, [life])) return true;
   // Only its time is left. A clock that was wrong by then may have misdated either side.
-  return scene.clocks
-    .during(0, storedMs)
-    .every(({ role }) => role === "standby" || role === "storage");
+  return !mayBeMisdated(scene, storedMs);
 }
 
 /** Whether `earlier` has outlived `later`, and the storage cannot show that it began first. */

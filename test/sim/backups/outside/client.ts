@@ -52,6 +52,7 @@ function call<T>(
     signal?.addEventListener("abort", abort);
     if (!run?.isServing) return drop();
     run.calls.add(drop);
+    if (world.nowMs < program.cutOffUntilMs) return;
     run
       .whenReachable()
       .then(() => (isAnswered ? undefined : work(run)))

@@ -31,7 +31,7 @@ export class Turns {
       restores: () => (this.#random.chance(50) ? this.#restoreInPlace() : this.#recreate()),
       recoveries: () => this.#goBack("recovery", this.#random.pick([0, 300, 5000])),
       rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 8000, 20_000])),
-      wipes: async () => this.#stage.site.replace({ birth: "empty" }),
+      wipes: () => this.#wipe(),
       twins: () =>
         !this.#stage.scene.swarm.isArchived && this.#random.chance(30)
           ? this.#copyDisk()
@@ -71,6 +71,19 @@ export class Turns {
     if (wasFollowed && isWhole && isWell && !last.isStored)
       world.fail("a clean stop loses nothing", `nothing stored has ${stateText(last)}`);
     cluster.startAll();
+  }
+
+  async #wipe(): Promise<void> {
+    const { site, scene } = this.#stage;
+    const { world, swarm } = scene;
+    // A Job lists the storage while the old cluster archives, and then reaches the new one before an archiver does.
+    if (swarm.troubles.has("cut-off") && this.#random.chance(50)) {
+      site.save().cutOffUntilMs = world.nowMs + 10_000;
+      await world.sleep(10_000);
+      site.archivers[0]?.kill();
+      site.pausedUntilMs = world.nowMs + 40_000;
+    }
+    site.replace({ birth: "empty" });
   }
 
   /** Sometimes a user restores a downloaded backup with etcd's tool. That keeps the ID's row, and names no histories. */
