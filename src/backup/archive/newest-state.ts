@@ -47,7 +47,8 @@ export function newestState(
     backup?.origin?.line?.parent !== undefined &&
     among.every((it) => it.windows.length === 0 || areApart(backup, it));
   if (lines.length > 1 && !isChosen) throw severalLines(twoClusters, lines.map(choiceOf));
-  if (head !== undefined && !isChosen) assertNoRival(head, among, backups);
+  const undecided = isChosen ? backups.filter((it) => !areApart(it, backup)) : backups;
+  for (const line of lines) assertNoRival(line, among, undecided);
   if (backup !== undefined || head === undefined) {
     const isNewer = (it: ArchivedHistory): boolean =>
       backup === undefined || standingOf(backup, it, among) !== "Later";

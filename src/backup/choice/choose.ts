@@ -94,7 +94,13 @@ function headsAmong(lines: readonly Line[], isUsable: (it: Line) => boolean): Li
   const counted = lines.filter(
     (it) => usable.includes(it) || (it.backups.length > 0 && !usable.some((u) => areLinked(u, it))),
   );
-  return counted.filter((it, at) => !counted.slice(at + 1).some((later) => ends(later, it)));
+  const heads: Line[] = [];
+  for (const [at, it] of [...counted.entries()].reverse()) {
+    // `resolveTarget` finds only the rivals of a head. So an ended line must not hide a log that went on beside it.
+    const counts = (later: Line): boolean => heads.includes(later) || !hasGoneOn(it, later);
+    if (!counted.slice(at + 1).some((later) => counts(later) && ends(later, it))) heads.unshift(it);
+  }
+  return heads;
 }
 
 function ends(later: Line, earlier: Line): boolean {

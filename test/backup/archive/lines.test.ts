@@ -165,3 +165,16 @@ test("a cluster of another name is no successor by an ancestor that its own name
     store(memory, { ...it, key: it.key.replace(prefix, "dr/orders/"), ancestors: [lineage] });
   assert.equal(await newest(), key);
 });
+
+test("a cluster that goes on beside a second drill is a rival, although that drill has ended the first", async () => {
+  for (const sign of ["log", "backup"]) {
+    const { archive, save, newest } = storage();
+    const first = await archive(original, 0, 30);
+    await archive(restored("b", 31), 31, 40);
+    await first.write(45);
+    await save(restored("c", 50), 50);
+    await (sign === "log" ? first.write(60) : save(original, 60));
+    await save(restored("c", 50), 70);
+    await assert.rejects(newest(), ambiguous, sign);
+  }
+});

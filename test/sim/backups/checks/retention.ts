@@ -92,7 +92,7 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
 
 /** Call it after the troubles have been over for `calmMs`, which is several windows. */
 export function checkBound(
-  { world, ledger, swarm, clocks }: Scene,
+  { world, ledger, lives, swarm, clocks }: Scene,
   life: Life,
   calmMs: number,
 ): void {
@@ -108,7 +108,14 @@ export function checkBound(
     [it, left.filter(isScheduled).findLast(({ storedMs }) => storedMs < it.storedMs) ?? it].every(
       ({ by, storedMs }) => clocks.during(by.startMs, storedMs).length === 0,
     );
-  const old = sound.find((it) => it.storedMs < limitMs && !last.includes(it) && isDated(it));
+  // A copied disk may have taken the line over, and with it the backups until then.
+  const forkMs = Math.max(
+    0,
+    ...lives.map((it) => (it.isCopy && it.parent === life ? it.endMs : 0)),
+  );
+  const old = sound.find(
+    (it) => it.storedMs > forkMs && it.storedMs < limitMs && !last.includes(it) && isDated(it),
+  );
   // A log that has lost its record and its bases has no known owner, so nobody may delete it.
   const isOwned = ({ history }: StoredSegment): boolean =>
     !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
