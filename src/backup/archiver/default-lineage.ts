@@ -24,9 +24,11 @@ export async function archiveWithDefaultLineage(
     const replaced = new AbortController();
     const signal = AbortSignal.any([job.signal, replaced.signal]);
     const beforeHistory = async (): Promise<void> => {
-      if ((await findLineage(o, { ...job, signal })).lineage === own.lineage) return;
+      // A restore in place keeps the lineage, but its parent may be a new ancestor.
+      const { lineage, ancestors = [] } = await findLineage(o, { ...job, signal });
+      if (lineage === own.lineage && ancestors.every((it) => own.ancestors?.includes(it))) return;
       replaced.abort();
-      throw new Error("Another cluster answers at the endpoints. It gets a lineage of its own.");
+      throw new Error("Another cluster answers at the endpoints. The archiver starts anew for it.");
     };
     const report = await archive({ ...o, ...own, beforeHistory }, { ...job, signal });
     if (job.signal.aborted || !replaced.signal.aborted) return report;

@@ -22,7 +22,7 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
   (it) => `${it}/restores/rollbacks/wipes/twins/2`,
 );
 
-for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds]) {
+for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds, "defaults/twins/restores/6"]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));
