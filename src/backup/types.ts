@@ -191,7 +191,7 @@ export interface LineRecord {
   readonly since: number;
   /** The line of this storage that it was restored from. */
   readonly parent?: string;
-  /** The lines whose backups its retention may delete. */
+  /** The lines whose backups its retention may delete. They stay listed after that. */
   readonly replaces?: readonly string[];
 }
 

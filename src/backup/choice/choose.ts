@@ -13,7 +13,15 @@ import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/family.ts";
 import { BackupError } from "../errors.ts";
 import type { StoredState } from "../older/labels.ts";
 import type { Manifest } from "../types.ts";
-import { areLinked, hasGoneOn, hasSavedSince, type Line, labelledBy, linesIn } from "./lines.ts";
+import {
+  areLinked,
+  hasGoneOn,
+  hasSavedSince,
+  type Line,
+  labelledBy,
+  linesIn,
+  overlap,
+} from "./lines.ts";
 import { aboutNewer, aboutOthers, severalHeads } from "./sentences.ts";
 
 /** As `--schedule` and `--lineage`. */
@@ -107,8 +115,13 @@ function ends(later: Line, earlier: Line): boolean {
   // Whoever restores from this storage has chosen.
   if (!areLinked(later, earlier)) return later.parent !== undefined && !hasGoneOn(earlier, later);
   // `resolveTarget` compares the ends of logs, and may still refuse.
-  return (hasLog(later) && hasLog(earlier)) || !hasSavedSince(earlier, later);
+  if (hasLog(later) && hasLog(earlier)) return true;
+  return !hasSavedSince(earlier, later) && !isCopyOf(later, earlier);
 }
+
+/** Of one disk on two machines, either may be the one that was left behind. */
+const isCopyOf = ({ ids, states: [first] }: Line, earlier: Line): boolean =>
+  overlap(ids, earlier.ids) && !overlap(first?.origin?.places ?? [], earlier.places);
 
 /** Says so if a restore without a target would now ask which cluster is meant. */
 export function ambiguityIn(contents: ArchiveContents): string | undefined {

@@ -31,6 +31,7 @@ import {
   newLine,
   type OwnLine,
   parentOf,
+  presumedParent,
   type RunningCluster,
   recordOf,
 } from "./line.ts";
@@ -38,7 +39,10 @@ import { placesOf, suffixOf } from "./places.ts";
 
 export interface AskedCluster extends Pick<Job, "signal" | "nowMs"> {
   readonly client: Client;
-  readonly member: Pick<ChosenMember, "endpoint" | "clusterId" | "revision" | "possiblyStale">;
+  readonly member: Pick<
+    ChosenMember,
+    "endpoint" | "clusterId" | "revision" | "applied" | "possiblyStale"
+  >;
   readonly store: ArchiveStore;
 }
 
@@ -52,6 +56,8 @@ type Options = SaveOptions | ArchiveOptions;
 
 /** A manifest must fit into a Job's report. */
 const parentsMax = 6;
+/** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
+const bumpMin = 100_000;
 
 /** `contents` is undefined if the storage cannot be listed. Rejects with BackupError. */
 export async function identify(
@@ -132,18 +138,18 @@ async function lineOf(
   const continued = await continuedLine(own, lines, (it, needsProof) =>
     compare(own, it, asked, needsProof),
   );
-  if (continued !== undefined) return recordOf(own, continued, lines);
+  if (continued !== undefined) return recordOf(own, continued);
   const [likeliest] = candidatesOf(own, lines);
   // A member without a quorum may only lag.
   if (asked.member.possiblyStale && likeliest !== undefined) {
-    if (own.given || hasItsId(own, likeliest)) return recordOf(own, likeliest, lines);
+    if (own.given || hasItsId(own, likeliest)) return recordOf(own, likeliest);
     throw new BackupError(
       "ClusterUnreachable",
       `${asked.member.endpoint} has no quorum and lacks data that the storage has of its cluster's ID, so it lags or is ` +
         "of another cluster. Nothing was stored; to store its data, set --lineage to a new name.",
     );
   }
-  const parent = parentOf(own, lines) ?? (await parentByHash(own, lines, asked));
+  const parent = parentOf(own, lines) ?? (await parentWithoutId(own, lines, asked));
   const since = begun?.since ?? nextSequence(contents, asked.nowMs());
   const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked.store));
   return newLine(own, lines, { since, parent, isHandedOver });
@@ -206,7 +212,7 @@ async function lacks(revision: number, { client, member, signal }: AskedCluster)
 }
 
 /** etcd records no parent. Unless its restore has compacted, it still has the hash of the backup. */
-async function parentByHash(
+async function parentWithoutId(
   own: RunningCluster,
   lines: readonly Line[],
   { client, member, signal }: AskedCluster,
@@ -220,7 +226,7 @@ async function parentByHash(
     if ((await compareHashes(client, member.endpoint, backup, signal)) === "Same")
       return lines.find(({ backups }) => backups.includes(backup));
   }
-  return undefined;
+  return member.revision - member.applied >= bumpMin ? presumedParent(own, lines) : undefined;
 }
 
 async function hasTakenOver(

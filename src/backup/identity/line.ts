@@ -1,7 +1,7 @@
 /** Decides which stored line a running cluster continues, or begins one (src/backup/choice/DESIGN.md#lines). */
 
 import { parentIdOf } from "../archive/index.ts";
-import { ancestorsMax, type Descent } from "../catalog/family.ts";
+import { ancestorsMax, type Descent, sequenceOf } from "../catalog/family.ts";
 import { type Line, labelledBy, overlap, replacedBy, unique } from "../choice/lines.ts";
 import type { Evidence } from "../older/hashes.ts";
 import { clusterIdOf, lineOfLabel } from "../older/labels.ts";
@@ -106,9 +106,8 @@ const hasLeft = ({ prefix, past }: RunningCluster, { lineages, newest }: Line): 
     .some((id) => past.includes(id) && newest.origin?.parents?.includes(id) === false);
 
 /** The default lineage stays the same, also if another program saves the cluster under a given one. */
-export function recordOf(own: RunningCluster, line: Line, lines: readonly Line[]): OwnLine {
-  const { id, since, parent } = line;
-  const replaces = line.replaces?.filter((of) => lines.some((it) => it.id === of)) ?? [];
+export function recordOf(own: RunningCluster, line: Line): OwnLine {
+  const { id, since, parent, replaces = [] } = line;
   const isDefault = ({ lineage, schedule }: Descent & { schedule?: string }): boolean =>
     lineage.startsWith(own.clusterID) || schedule?.endsWith(lineage) === true;
   const { lineage, ancestors } = own.given ?? line.states.findLast(isDefault) ?? line.newest;
@@ -137,6 +136,24 @@ export function parentOf(own: RunningCluster, lines: readonly Line[]): Line | un
   return parents.length === 0 && parentRevision > 1 ? lines.findLast(isSource) : undefined;
 }
 
+/** The line that a restored cluster without an ID presumably goes on from. */
+export function presumedParent(own: RunningCluster, lines: readonly Line[]): Line | undefined {
+  // A copied disk or a folder that was put back has the bump of its original.
+  if (lines.some(({ newest }) => clusterIdOf(newest) === own.clusterID)) return undefined;
+  const named = own.given && labelledBy(own.given, lines);
+  const byLastUse = (named ?? lines).toSorted(
+    (a, b) => sequenceOf(a.newest) - sequenceOf(b.newest),
+  );
+  return byLastUse.findLast((it) => isAtItsPlace(own, it)) ?? (named && byLastUse.at(-1));
+}
+
+/** Whether the line was restored from the cluster, or has replaced it. */
+const comesAfter = ({ replaces = [], newest }: Line, { identity }: RunningCluster): boolean =>
+  identity !== undefined &&
+  [...replaces, ...(newest.origin?.identity?.parents ?? [])].some(
+    (it) => numberOf(it, identity.id) > 0,
+  );
+
 export interface Beginning {
   readonly since: number;
   readonly parent: Line | undefined;
@@ -148,8 +165,12 @@ export function newLine(own: RunningCluster, lines: readonly Line[], how: Beginn
   const { identity, given } = own;
   // A copied disk or a folder that was put back repeats the parents of its original.
   const originals = lines.filter((it) => hasItsId(own, it) || isHeld(own, it));
-  const parent = originals.length > 0 ? undefined : how.parent;
-  const isRestored = originals.length === 0 && (parent ?? identity?.parentRevision) !== undefined;
+  // A machine can return after all of its backups have expired. Its line is still the earlier one.
+  const successor = originals.length > 0 ? undefined : lines.find((it) => comesAfter(it, own));
+  const since = successor ? successor.since - 1 : how.since;
+  const isNew = originals.length === 0 && successor === undefined;
+  const parent = isNew ? how.parent : undefined;
+  const isRestored = isNew && (parent ?? identity?.parentRevision) !== undefined;
   const isSibling = (it: Line): boolean =>
     (parent !== undefined && it.parent === parent.id) ||
     overlap(identity?.parents ?? [], [...it.ids, ...(it.newest.origin?.identity?.parents ?? [])]);
@@ -169,10 +190,14 @@ export function newLine(own: RunningCluster, lines: readonly Line[], how: Beginn
     identity?.id ?? lineOfLabel(labels.lineage),
     lines.flatMap((it) => [it.id, ...(it.replaces ?? [])]),
   );
-  const replaces = unique(replaced.map((it) => it.id)).slice(0, replacedMax);
+  // These name no stored line. They only let a replaced cluster know itself if it returns.
+  const remembered = replaced
+    .flatMap((it) => [...it.ids, ...(it.replaces ?? [])])
+    .filter((of) => !lines.some((it) => it.id === of));
+  const replaces = unique([...replaced.map((it) => it.id), ...remembered]).slice(0, replacedMax);
   // A lineage of its own says that a copy is not meant to stand for its parent.
   const isHeir = parent !== undefined && (given === undefined || named.includes(parent));
-  const line = { id, since: how.since, ...(isHeir && { parent: parent.id }) };
+  const line = { id, since, ...(isHeir && { parent: parent.id }) };
   return { ...labels, line: { ...line, ...(replaces.length > 0 && { replaces }) } };
 }
 
@@ -188,7 +213,7 @@ function defaultLabels(
     ...(newest.ancestors ?? []),
   ];
   const lineage = replaced
-    ? recordOf(own, replaced, lines).lineage
+    ? recordOf(own, replaced).lineage
     : nextName(own.stem, lines.flatMap(labelsOf));
   const same = replaced?.lineages ?? [];
   const ancestors = unique(related.slice(0, 1).flatMap(labelsOf)).filter(

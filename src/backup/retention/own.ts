@@ -17,6 +17,8 @@ export interface OwnMark {
 
 /** By then, a cluster that only seemed replaced or moved has stored again, or is missed. */
 const graceMs = 7 * 86_400_000;
+/** A Job that reaches its member on loopback may have another host name at each run. */
+const earlierPlacesMax = 2;
 
 export function ownStates(
   contents: ArchiveContents,
@@ -47,14 +49,20 @@ function spared(
   lines: readonly Line[],
   nowMs: number,
 ): Manifest[] {
-  const elsewhere = own.backups.filter(
-    (it) => !overlap(it.origin?.places ?? own.places, own.places),
-  );
   const presentMs = provenNowMs(own.states.map(timeMsOf), nowMs, graceMs);
-  const lasts = [elsewhere, ...replaced.map(({ backups }) => backups)]
-    .flatMap((some) => some.findLast(({ verified }) => verified) ?? some.slice(-1))
-    .filter((it) => presentMs - Math.max(timeMsOf(it), own.since) < graceMs);
-  // Once a fork shows, their common past may be the other cluster's.
-  const hasForked = lines.some((it) => it !== own && overlap(it.ids, own.ids));
-  return hasForked ? [...lasts, ...elsewhere] : lasts;
+  return [own, ...replaced].flatMap((line) => {
+    const newestFirst = line.backups.toReversed();
+    const elsewhere = newestFirst.filter(
+      ({ origin }) => origin?.places !== undefined && !overlap(origin.places, line.places),
+    );
+    const byPlace = [...Map.groupBy(elsewhere, ({ origin }) => String(origin?.places)).values()];
+    const lasts = [...byPlace.slice(0, earlierPlacesMax), line === own ? [] : newestFirst]
+      .flatMap((some) => some.find(({ verified }) => verified) ?? some.slice(0, 1))
+      .filter((it) => presentMs - Math.max(timeMsOf(it), own.since) < graceMs);
+    // Once a fork shows, their common past may be the other cluster's.
+    const hasForked = lines.some(
+      (it) => it !== own && !replaced.includes(it) && overlap(it.ids, line.ids),
+    );
+    return hasForked ? [...lasts, ...elsewhere] : lasts;
+  });
 }
