@@ -1,5 +1,5 @@
 /** The released commits, oldest first. Upgrades are tested from the first and from the latest. */
-const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3"] as const;
+export const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3"] as const;
 
 /** It writes format 1 of everything (docs/install.md). */
 export const firstRelease: string = releases[0];
@@ -19,3 +19,6 @@ export const releaseBeforeFirstState = releases[3];
 
 /** The last release whose data has no ID. */
 export const releaseBeforeIdentity = releases[3];
+
+/** The last release whose data has no ID, and whose backups record no line. */
+export const releaseBeforeIds = releases[3];

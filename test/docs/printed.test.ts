@@ -42,7 +42,7 @@ test("the addresses in messages, alerts and charts exist", () => {
   assert.deepEqual(deadOf(addresses), []);
 });
 
-for (const commit of [...Object.values(releases), "b65d503"]) {
+for (const commit of new Set(Object.values(releases).flat())) {
   test(`the addresses that release ${commit} prints still exist`, { skip }, () => {
     const paths = ["src", "charts", "crds", "manifests", ":!*.md"];
     const printed = addressesIn(git("grep", "-hE", "docs/|runbook", commit, "--", ...paths));

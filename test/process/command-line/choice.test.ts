@@ -1,0 +1,83 @@
+// What retention keeps and what a restore takes, if the manual's commands meet several clusters under one name.
+
+import assert from "node:assert/strict";
+import { chmodSync, cpSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { quoin } from "../../../rigs/members/member.ts";
+import { Site } from "../undo/rig.ts";
+import { Daemon, dryRun, etcdutlRestore, replaceData, reportOf, revisionsIn, save } from "./rig.ts";
+
+const nightly = "--lineage=orders --schedule=prod/nightly --keep-daily=7 --keep-weekly=4";
+
+test("an emptied cluster with a fixed lineage deletes nothing, and both commands name the good backup", async () => {
+  await using site = await Site.start(quoin);
+  await site.put({ a: "1" });
+  const { key } = await save(site, nightly);
+  await replaceData(site);
+  for (const { warning = "" } of [await reportOf(site, "save", nightly), await dryRun(site)])
+    assert.match(warning, new RegExp(`--key=${key} .*revision 2 .* 1 key`));
+  assert.deepEqual(await revisionsIn(site), [2, 1]);
+});
+
+test("a cluster that is saved with a lineage and archived without one is one cluster", async () => {
+  await using site = await Site.start(quoin);
+  await save(site, nightly);
+  const archiver = new Daemon(site, "quoin backup archive backups --interval=1s");
+  await archiver.archived();
+  assert.equal((await reportOf(site, "save", nightly)).warning, undefined);
+  const revision = await site.put({ day: "1" });
+  await archiver.archived();
+  await archiver.stop();
+  for (const flags of ["--data-dir=plain", "--data-dir=named --lineage=orders"]) {
+    const { reached, warning } = await reportOf(site, "restore", flags);
+    assert.deepEqual([reached?.revision, warning], [revision, undefined]);
+  }
+});
+
+test("a restore names the newer backups that are cut short or not verified", async () => {
+  await using site = await Site.start(quoin);
+  const [good, cut, unverified] = [
+    await save(site),
+    await save(site),
+    await save(site, "--verify=None"),
+  ];
+  const file = join(site.folder, "backups", cut.key);
+  chmodSync(file, 0o600);
+  truncateSync(file, 100);
+  const { manifest, warning = "" } = await reportOf(site, "restore", "--data-dir=new");
+  assert.equal(manifest?.key, good.key);
+  assert.ok(warning.includes(cut.key) && warning.includes(unverified.key), warning);
+});
+
+test("a copy of the disk deletes nothing of its original, with or without --force-new-cluster", async () => {
+  await using site = await Site.start(quoin);
+  await using copy = await Site.start(quoin);
+  await site.put({ order: "real" });
+  await save(site, "--keep-last=1");
+  await site.member.stop();
+  await replaceData(copy, async () =>
+    cpSync(site.member.dataDir, copy.member.dataDir, { recursive: true }),
+  );
+  const ofCopy = `--keep-last=1 --endpoints=${copy.member.endpoint}`;
+  await copy.put({ order: "scrubbed" });
+  await save(site, ofCopy);
+  await copy.member.stop();
+  copy.member.start({ flags: ["--force-new-cluster"] });
+  await copy.member.ready();
+  await copy.put({ order: "forced" });
+  await save(site, ofCopy);
+  assert.deepEqual(await revisionsIn(site), [2, 3, 4]);
+});
+
+test("after a restore by etcdutl, retention goes on and a restore does not ask", async () => {
+  await using site = await Site.start(quoin);
+  await save(site, "--keep-last=2");
+  await site.put({ a: "1" });
+  const { key } = await save(site, "--keep-last=2");
+  await replaceData(site, () => site.run(etcdutlRestore(site, key, "second")));
+  const saved = await save(site, "--keep-last=1");
+  const { manifest, warning } = await dryRun(site);
+  assert.deepEqual([manifest?.key, warning], [saved.key, undefined]);
+  assert.deepEqual(await revisionsIn(site), [2, saved.revision]);
+});

@@ -1,0 +1,78 @@
+// Each release saves its own member, before and after a restore. That storage goes on through an upgrade.
+
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { test } from "node:test";
+import { lacksHistory, type Program, quoin, released } from "../../rigs/members/member.ts";
+import { releases } from "../../rigs/releases.ts";
+import type { JobReport } from "../../src/backup/index.ts";
+import { tempDir } from "./backup-rig.ts";
+import { backupsOf, memberOf, reportOf } from "./command-line/rig.ts";
+import { Site } from "./undo/rig.ts";
+
+/** Command lines that every release understands, as its operator wrote them. */
+function commandsOf(site: Site, program: Program) {
+  const { member, folder, scratch } = site;
+  const run = async (line: string): Promise<JobReport> => {
+    const tool = program.command.slice(0, 2).join(" ");
+    return JSON.parse(
+      (await site.run(`${tool} backup ${line} --directory=${folder}/backups`)).stdout,
+    );
+  };
+  const start = async (): Promise<void> => {
+    member.start({ program });
+    await member.ready();
+  };
+  return {
+    start,
+    save: async (value: string, keepLast: number): Promise<string> => {
+      using client = member.client();
+      await client.kv.put("key", value);
+      const owner = "--cluster=ns/c --lineage=l --backup=ns/b --schedule=ns/s";
+      const { manifest, warning } = await run(
+        `save --endpoints=${member.endpoint} ${owner} --verify=Checksum --scratch-dir=${scratch} --keep-last=${keepLast}`,
+      );
+      assert.equal(warning, undefined);
+      return manifest!.key;
+    },
+    restores: async (value: string, source = "--cluster=ns/c"): Promise<void> => {
+      await member.stop();
+      rmSync(member.dataDir, { recursive: true });
+      const { warning } = await run(
+        `restore ${source} ${memberOf(site)} --initial-cluster-token=${value} --revision-bump=1000000000`,
+      );
+      await start();
+      using client = member.client();
+      const { kvs } = await client.kv.get("key");
+      assert.deepEqual([Buffer.from(kvs[0]!.value).toString(), warning], [value, undefined]);
+    },
+  };
+}
+
+for (const commit of releases) {
+  test(`the storage of ${commit} is restored and pruned, and that release goes on with ours`, {
+    skip: lacksHistory(),
+  }, async () => {
+    await using folder = await tempDir();
+    const release = released(folder.path, commit);
+    await using site = await Site.start(release);
+    const [old, own] = [commandsOf(site, release), commandsOf(site, quoin)];
+    const assertLeft = async (...keys: string[]): Promise<void> =>
+      assert.deepEqual((await backupsOf(site)).map(({ key }) => key).sort(), keys.sort());
+
+    await old.restores("a", `--key=${await old.save("a", 9)}`);
+    const last = await old.save("b", 9);
+    await own.restores("b");
+    const ours = await own.save("c", 1);
+    await assertLeft(last, ours);
+
+    // The first two releases restore only by key.
+    await old.restores("c", releases.indexOf(commit) < 2 ? `--key=${ours}` : undefined);
+    // Releases before 0.4 prune no backup that has an origin, because they do not know that field.
+    if (releases.indexOf(commit) < 3) await reportOf(site, "delete", `--key=${ours} --lineage=l`);
+    await assertLeft(await old.save("d", 1));
+    await site.member.stop();
+    await own.start();
+    await assertLeft(await own.save("e", 1));
+  });
+}
