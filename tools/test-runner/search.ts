@@ -29,6 +29,11 @@ const searches: Readonly<Record<string, Search>> = {
   progress: simulated(1, "progress.sweep.test.ts", "--level=progress"),
   backups: simulated(1, "backups/seeds.test.ts", "--level=backups"),
   switchovers: simulated(1, "backups/seeds.test.ts", "--level=backups", "--family=switchovers"),
+  walk: {
+    share: 1,
+    args: (seconds) => ["test/process/walk/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/process/walk/walk.test.ts",
+  },
   fuzz: {
     share: 1,
     args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],
@@ -80,7 +85,9 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 }
 for (const name of names) {
   const { share, args, fixedIn } = searches[name]!;
-  const why = ["storm", "false-alarms"].includes(name) && (obstacle() || (await goObstacle()));
+  const needsDisks = ["storm", "false-alarms"].includes(name);
+  const why =
+    (needsDisks && obstacle()) || ((needsDisks || name === "walk") && (await goObstacle()));
   if (why) {
     tally.skip(name, why);
     continue;
