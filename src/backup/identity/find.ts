@@ -13,7 +13,7 @@ import {
   promotionMark,
 } from "../archive/index.ts";
 import type { Descent } from "../catalog/family.ts";
-import { type Line, linesIn, unique } from "../choice/lines.ts";
+import { type Line, linesIn, overlap, unique } from "../choice/lines.ts";
 import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
 import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
@@ -50,6 +50,8 @@ export interface Identified {
   /** They replace the command's own, where it has defaults. */
   readonly labels: Descent & { readonly schedule?: string };
   readonly origin: Pick<BackupOrigin, "identity" | "line" | "places">;
+  /** Why the line is not known. */
+  readonly problem?: string;
 }
 
 type Options = SaveOptions | ArchiveOptions;
@@ -59,17 +61,22 @@ const parentsMax = 6;
 /** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
 const bumpMin = 100_000;
 
-/** `contents` is undefined if the storage cannot be listed. Rejects with BackupError. */
+/**
+ * `contents` is undefined if the storage cannot be listed. With `mayGoOn`, a member that refuses a question
+ * or is too slow gives a `problem`. Rejects with BackupError.
+ */
 export async function identify(
   o: Options,
   contents: ArchiveContents | undefined,
   asked: AskedCluster,
+  mayGoOn = false,
 ): Promise<Identified> {
+  let origin: Identified["origin"] = {};
   try {
     const own = await describe(o, asked);
     const { identity, places } = own;
     const parents = identity?.parents && { parents: identity.parents.slice(0, parentsMax) };
-    const origin = { places, ...(identity && { identity: { ...identity, ...parents } }) };
+    origin = { places, ...(identity && { identity: { ...identity, ...parents } }) };
     if (contents === undefined) return { labels: { lineage: o.lineage }, origin };
     const { line, lineage, ancestors: found = [] } = await lineOf(own, contents, asked);
     const ancestors = unique([...(o.ancestors ?? []), ...found]);
@@ -84,8 +91,9 @@ export async function identify(
     };
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
-    const text = `${asked.member.endpoint} did not say which cluster it is (${messageOf(error)}). Nothing was stored.`;
-    throw new BackupError("ClusterUnreachable", text, true);
+    const text = `${asked.member.endpoint} did not say which cluster it is (${messageOf(error)}).`;
+    if (mayGoOn) return { labels: { lineage: o.lineage }, origin, problem: text };
+    throw new BackupError("ClusterUnreachable", `${text} Nothing was stored.`, true);
   }
 }
 
@@ -93,7 +101,9 @@ export async function identify(
 function scheduleOf(o: Options, lineage: string): string | undefined {
   const name = lineage.toLowerCase().replace(/[^a-z0-9.]/g, "-");
   if (o.kind === "archive") return `${o.cluster.namespace}/archive-${name}`;
-  return o.retention && `${o.cluster.namespace}/${name}`;
+  // The line may have its lineage from a user, who may have a schedule of that name.
+  const isMade = /^[\da-f]{12,16}(-[\da-f]{6})?(\.\d+)?$/.test(name);
+  return o.retention && `${o.cluster.namespace}/${isMade ? "" : "default-"}${name}`;
 }
 
 async function describe(
@@ -151,7 +161,7 @@ async function lineOf(
   }
   const parent = parentOf(own, lines) ?? (await parentWithoutId(own, lines, asked));
   const since = begun?.since ?? nextSequence(contents, asked.nowMs());
-  const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked.store));
+  const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked));
   return newLine(own, lines, { since, parent, isHandedOver });
 }
 
@@ -232,12 +242,19 @@ async function parentWithoutId(
 async function hasTakenOver(
   own: RunningCluster,
   parent: Line,
-  store: ArchiveStore,
+  { client, member, store }: AskedCluster,
 ): Promise<boolean> {
-  if (!parent.histories.some(({ id }) => own.past.includes(id))) return false;
-  return (await lastTakeovers(store)).some(
-    ({ history = "", revision = 0 }) =>
-      own.past.includes(promotionMark(history, revision)) &&
-      parent.histories.some(({ id }) => id === history),
+  if (parent.histories.length === 0) return false;
+  const marks = (await lastTakeovers(store))
+    .filter(({ history }) => parent.histories.some(({ id }) => id === history))
+    .map(({ history = "", revision = 0 }) => promotionMark(history, revision));
+  if (marks.length === 0 || overlap(marks, own.past)) return marks.length > 0;
+  // Only the member that was the standby remembers its promotion.
+  const answers = await Promise.allSettled(client.endpoints.map((it) => probe(client, it)));
+  return answers.some(
+    (it) =>
+      it.status === "fulfilled" &&
+      it.value.header?.clusterId === member.clusterId &&
+      overlap(marks, it.value.ancestry?.past ?? []),
   );
 }

@@ -182,7 +182,13 @@ export function newLine(own: RunningCluster, lines: readonly Line[], how: Beginn
     it.places.length > 0
       ? isAtItsPlace(own, it)
       : named.includes(it) || (given === undefined && hasItsLabel(own, it));
-  const replaced = (isRestored ? [...related, ...named.slice(-1)] : [])
+  // Data from elsewhere takes a line's place too. But an emptied cluster that was recovered also has an unknown parent.
+  const isFromElsewhere = ({ lineages, newest }: Line): boolean =>
+    parent !== undefined ||
+    identity?.parents === undefined ||
+    given?.ancestors?.some((it) => ![...lineages, ...(newest.ancestors ?? [])].includes(it)) ===
+      true;
+  const replaced = (isRestored ? [...related, ...named.slice(-1).filter(isFromElsewhere)] : [])
     .filter((it) => isInPlace(it) || (it === parent && how.isHandedOver))
     .flatMap((it) => [it, ...replacedBy(it, lines)]);
   const labels = given ?? defaultLabels(own, lines, related, replaced[0]);

@@ -60,9 +60,12 @@ function spared(
       .flatMap((some) => some.find(({ verified }) => verified) ?? some.slice(0, 1))
       .filter((it) => presentMs - Math.max(timeMsOf(it), own.since) < graceMs);
     // Once a fork shows, their common past may be the other cluster's.
-    const hasForked = lines.some(
+    const forks = lines.filter(
       (it) => it !== own && !replaced.includes(it) && overlap(it.ids, line.ids),
     );
-    return hasForked ? [...lasts, ...elsewhere] : lasts;
+    return [
+      ...lasts,
+      ...elsewhere.filter((it) => forks.some(({ since }) => sequenceOf(it) < since)),
+    ];
   });
 }

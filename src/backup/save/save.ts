@@ -13,7 +13,7 @@ import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
 import { artifactKey, recordKey } from "../object-keys.ts";
-import type { SaveOptions } from "../options.ts";
+import { type SaveOptions, unknownLineage } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { Machine } from "../restore/machine.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
@@ -32,7 +32,9 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   const { destination, steps } = job;
   job.keys.assertMatching();
   await sweep(given, job);
-  const { o, stored, before } = await steps.run("upload", () => upload(given, job, machine));
+  const { o, stored, before, problem } = await steps.run("upload", () =>
+    upload(given, job, machine),
+  );
   const uri = uriOf(destination, stored.key);
   job.stored = { manifest: stored, uri };
   const trial =
@@ -41,8 +43,9 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   // Before retention, which may delete the base that the proof begins with.
   const isProven = o.verify === "Restore" && manifest.archive !== undefined;
   const proof = isProven ? ` ${await proveLog(o, manifest, job, machine)}` : "";
-  await retention(o, job, { present: manifest.key });
-  const { warning, remark } = before ? outlookOf(before, manifest) : {};
+  if (problem === undefined) await retention(o, job, { present: manifest.key });
+  const { warning: outlook, remark } = before ? outlookOf(before, manifest) : {};
+  const { warning } = warningField([problem && `${problem} So retention has not run.`, outlook]);
   const { pruned } = job;
   const kind = manifest.verified?.kind;
   return {
@@ -69,6 +72,8 @@ interface Uploaded {
   readonly o: SaveOptions;
   readonly stored: Manifest;
   readonly before: ArchiveContents | undefined;
+  /** Why the cluster was not identified. */
+  readonly problem: string | undefined;
 }
 
 async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<Uploaded> {
@@ -85,10 +90,13 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
   };
   let before = await contentsBefore(o, job);
   const listedMs = performance.now();
+  let attempts = 0;
   const attempt = async (client: Client, member: ChosenMember): Promise<Uploaded> => {
     await assertNotHandedOver(o, job, member);
     const asked = { ...job, client, member, store: storeOf(o, job) };
-    const { labels, origin: identified } = await identify(given, before, asked);
+    // A learner or a very slow member may be the last one, and then a backup matters more than its line.
+    const mayGoOn = ++attempts > 1 && given.lineage !== unknownLineage;
+    const { labels, origin: identified, problem } = await identify(given, before, asked, mayGoOn);
     [o, line] = [{ ...given, ...labels }, identified.line?.id];
     assertNotNewlyMixed(o, job, before);
     // What was archived while the Job waited would otherwise look as if it came after this backup.
@@ -97,6 +105,7 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
     return {
       o,
       before,
+      problem,
       stored: await store(o, job, { client, member, before, identified }, machine),
     };
   };
@@ -224,7 +233,9 @@ function checkId(
   trailers: TakenSnapshot["trailers"],
   { identified, member }: Pick<TakenSnapshot, "identified" | "member">,
 ): void {
-  if (trailers.get("quoin-id") === identified.identity?.id) return;
+  // A proxy relays the trailers, but does not tell the ID beforehand.
+  if (identified.identity === undefined || trailers.get("quoin-id") === identified.identity.id)
+    return;
   const text = `${member.endpoint} got other data while the backup began. Nothing was stored; the next run tries again.`;
   throw new BackupError("SnapshotFailed", text, true);
 }

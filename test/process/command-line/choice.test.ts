@@ -20,6 +20,27 @@ test("an emptied cluster with a fixed lineage deletes nothing, and both commands
   assert.deepEqual(await revisionsIn(site), [2, 1]);
 });
 
+test("a recovery of an emptied cluster does not replace the data before it", async () => {
+  await using site = await Site.start(quoin);
+  for (const value of "ab") {
+    await site.put({ key: value });
+    await save(site, `${nightly} --keep-last=2`);
+  }
+  await replaceData(site);
+  await site.member.stop();
+  site.member.start({ flags: ["--force-new-cluster"] });
+  await site.member.ready();
+  assert.match((await reportOf(site, "save", nightly)).warning ?? "", /revision 3/);
+  assert.deepEqual(await revisionsIn(site), [2, 3, 1]);
+});
+
+test("the default schedule is not the one that a user has named after the lineage", async () => {
+  await using site = await Site.start(quoin);
+  await save(site, "--lineage=orders --schedule=default/orders --keep-last=30");
+  assert.equal((await save(site, "--keep-last=1")).lineage, "orders");
+  assert.deepEqual(await revisionsIn(site), [1, 1]);
+});
+
 test("a cluster that is saved with a lineage and archived without one is one cluster", async () => {
   await using site = await Site.start(quoin);
   await save(site, nightly);
