@@ -397,6 +397,8 @@ test("a learner is passed over; without a quorum the newest member is taken, pos
   assert.equal(clusterID, manifest?.cluster.clusterID);
   assert.match(strangers.log, /members of another cluster answer/);
   await small[1]?.stop("SIGKILL");
+  const last = await runJob(...saveFlags(directory), all);
+  assert.match(assertSucceeded(last).warning ?? "", /not supported for learner/);
   const none = await runJob(...saveFlags(directory), endpointsOf(small));
   assert.deepEqual([none.code, none.report?.reason], [1, "ClusterUnreachable"]);
 });

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
 import { backupsOf, replaceData, save } from "../../process/command-line/rig.ts";
 import { Site } from "../../process/undo/rig.ts";
+import { startProxy } from "../proxy/rig.ts";
 
 /** A letter is a put of that value, "-" deletes the key, and a digit is a compaction at that revision. Then it saves. */
 async function lineageAfter(site: Site, steps: string): Promise<string> {
@@ -62,3 +63,11 @@ for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
     });
   }
 }
+
+test("a save through the gRPC proxy, which tells no ID, continues its line", async (t) => {
+  await using site = await Site.start(quoin);
+  const { url } = await startProxy(t, quoin, "grpc-proxy", [site.member.endpoint]);
+  const saveByProxy = () => save(site, `--endpoints=${url} --keep-last=1`);
+  assert.equal((await saveByProxy()).lineage, (await saveByProxy()).lineage);
+  assert.equal((await backupsOf(site)).length, 1);
+});
