@@ -63,9 +63,9 @@ function spared(
     const forks = lines.filter(
       (it) => it !== own && !replaced.includes(it) && overlap(it.ids, line.ids),
     );
-    return [
-      ...lasts,
-      ...elsewhere.filter((it) => forks.some(({ since }) => sequenceOf(it) < since)),
-    ];
+    // The line's first place tells a copied disk from a folder that was put back.
+    const isEvidence = (it: Manifest): boolean =>
+      forks.some(({ since }) => sequenceOf(it) < since || it === line.backups[0]);
+    return [...lasts, ...elsewhere.filter(isEvidence)];
   });
 }

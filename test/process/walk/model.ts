@@ -139,14 +139,17 @@ export class Model {
     const own = this.stored.filter((it) => it.life === life || life.replaced.has(it.life));
     const isLastThere = (it: Backup): boolean =>
       it === it.life.backups.findLast((other) => other.machine === it.machine);
-    const hasForked = this.#lives.some((it) => it !== life && it.birth === life.birth);
+    const forks = this.#lives.filter((it) => it !== life && it.birth === life.birth);
+    // Keys begin with their time.
+    const isBeforeFork = (it: Backup): boolean =>
+      forks.some(({ backups }) => it.key < backups[0]!.key);
     return [
       ...this.stored.filter((it) => !own.includes(it)),
       ...newestOfDays(own),
       ...own.filter(
         (it) => isLastThere(it) && day - Math.max(it.day, life.backups[0]!.day) < graceDays,
       ),
-      ...own.filter((it) => hasForked && it.life === life && it.machine !== machine),
+      ...own.filter((it) => isBeforeFork(it) && it.life === life && it.machine !== machine),
     ];
   }
 

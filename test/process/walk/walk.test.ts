@@ -28,6 +28,11 @@ walks("a restore of a copied disk spares the original's last backup", {
   steps: ["move", "restore", "write", "write", "write"],
 });
 
+walks("a folder that was put back moves, and stays the only candidate", {
+  ...nightly,
+  steps: ["keepAside", "putBack", "move", "idle", "idle", "idle"],
+});
+
 for (const hasFixedLabels of [true, false]) {
   walks(`etcd with ${hasFixedLabels ? "fixed" : "default"} labels is restored in place`, {
     ...{ seed: 1, source: "etcd", hasFixedLabels },
