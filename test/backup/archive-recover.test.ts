@@ -48,7 +48,7 @@ test("a hole in what the standby has replayed holds nothing back", async () => {
 test("a backup with later writes holds a promotion back, also before the archive is overdue", async () => {
   const { destination, archiver, look } = await followed();
   store(destination, madeManifest(archiver.timeOf(400), { revision: 9, possiblyStale: true }));
-  assert.equal(await look(), "");
+  assert.match(await look(), /without a quorum: 1/);
   await archiver.base(60);
   await assert.rejects(look(), /backup \S+ .*revision 60/);
 });

@@ -11,8 +11,8 @@ import {
   pollSegments,
   readArchive,
   readBatches,
-  resolveTarget,
 } from "../../../src/backup/archive/index.ts";
+import { choose } from "../../../src/backup/choice/choose.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { madeManifest, prefix, store as storeBackup } from "../made-manifest.ts";
 import { Killed, MemoryDestination } from "../memory-destination.ts";
@@ -208,7 +208,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 5, 10_000);
   await next.base(5);
   await next.write(6);
-  const setback = async () => resolveTarget(await readArchive(store)).warnings[0];
+  const setback = async () => choose(await readArchive(store)).warnings[0];
   const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
   assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
   await next.write(31);
@@ -220,7 +220,7 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);
   await next.write(40);
-  assert.match(resolveTarget(await readArchive(store)).warnings[0] ?? "", /but no base/);
+  assert.match(choose(await readArchive(store)).warnings[0] ?? "", /but no base/);
   await next.base(20);
   await assert.rejects(reach(store, { targetRevision: 25 }), {
     code: "AmbiguousSource",
@@ -229,9 +229,9 @@ test("histories: a revision in two is ambiguous, one without a base is no window
   assert.equal(await reach(store, { targetRevision: 25, history: next.history.id }), 25);
   const damaged = await next.base(35);
   memory.objects.delete(damaged.key);
-  assert.equal(resolveTarget(await readArchive(store)).resolved?.base.index, 20);
+  assert.equal(choose(await readArchive(store)).resolved?.base.index, 20);
   storeBackup(memory, madeManifest(startMs + hourMs));
-  assert.equal(resolveTarget(await readArchive(store)).resolved, undefined);
+  assert.equal(choose(await readArchive(store)).resolved, undefined);
   storeBackup(memory, madeManifest(startMs + 2 * hourMs, { lineage: "stranger" }));
   await assert.rejects(reach(store), { code: "AmbiguousSource", message: /--lineage/ });
 });
