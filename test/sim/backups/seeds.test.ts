@@ -22,7 +22,12 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
   (it) => `${it}/restores/rollbacks/wipes/twins/2`,
 );
 
-for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds, "defaults/twins/restores/6"]) {
+const onceFailed = [
+  "defaults/twins/restores/6",
+  "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
+];
+
+for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds, ...onceFailed]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

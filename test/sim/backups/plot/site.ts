@@ -45,7 +45,7 @@ export class Site {
       { length: scene.swarm.members },
       (_, at) => `http://${host}-${at}`,
     );
-    this.cluster = this.#begin(seed, 1n);
+    this.cluster = this.#begin(seed, seed.birth === "rollback" ? seed.copy.of.id : 1n);
     if (scene.swarm.isArchived) void this.#supervise();
     if (scene.swarm.saveEveryMs > 0) void this.#schedule();
   }
