@@ -43,6 +43,11 @@ test("the newest verified backup is found, past unverified, damaged and safety b
   await assert.rejects(verifyKey(key, jobOn(destination), { kind: "Checksum" } as Trial));
   const { manifest, message } = await newest(destination);
   assert.deepEqual(manifest, wanted);
+  // `quoin diff` and `quoin undo` ask in this way.
+  assert.deepEqual(
+    (await findSource({ source: { cluster } }, jobOn(destination))).manifest,
+    wanted,
+  );
   assert.match(message, /not verified: 3\./);
   await assert.rejects(newest(destination, { schedule: "shop/weekly" }), {
     code: "NoVerifiedBackup",

@@ -1,10 +1,13 @@
 /** Finds the object that a restore reads, and checks what can be known before it is read. */
 
-import { hiddenIfAllowed, readBackup } from "../catalog/catalog.ts";
+import { noContents } from "../archive/index.ts";
+import { hiddenIfAllowed, readBackup, readCatalog } from "../catalog/catalog.ts";
+import { choose } from "../choice/choose.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { chosenBackup, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
-import type { RestoreJobOptions } from "../options.ts";
+import { storeOf } from "../look-up/target.ts";
+import type { BackupChoice, RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";
 import type { ObjectToFetch } from "./fetch.ts";
@@ -21,7 +24,7 @@ type Wanted = Pick<RestoreJobOptions, "source" | "sha256">;
 
 const compressionFactor = 4;
 
-/** Without a key, `known` must be the look-up's result. Rejects with BackupError. */
+/** Without a key and a look-up's result, it takes the newest backup, even if the log is newer. Rejects with BackupError. */
 export async function findSource(o: Wanted, job: Job, known?: KnownBackups): Promise<FoundSource> {
   const source =
     typeof o.source === "string" ? await byKey(o.source, job) : await newest(o.source, job, known);
@@ -45,15 +48,20 @@ function described(manifest: Manifest, version?: string): FoundSource {
   return { object: { ...manifest, version }, manifest, snapshotBytes: manifest.snapshotBytes };
 }
 
-async function newest(
-  choice: Exclude<RestoreJobOptions["source"], string>,
-  job: Job,
-  known?: KnownBackups,
-): Promise<FoundSource> {
-  const found = known && (await chosenBackup(choice, job, known));
+async function newest(choice: BackupChoice, job: Job, known?: KnownBackups): Promise<FoundSource> {
+  const found = await chosenBackup(choice, job, known ?? (await amongBackups(choice, job)));
   if (found !== undefined) return described(found);
   const advice = "Nothing was restored; check the storage and --cluster.";
   throw new BackupError("ArtifactMissing", `${nothingStored(choice, job)} ${advice}`);
+}
+
+async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackups> {
+  const backups = await readCatalog(job.destination, storeOf(choice, job).prefix);
+  const catalog = { ...noContents, backups };
+  const chosen = choose(catalog, {}, choice);
+  for (const problem of chosen.warnings)
+    job.logger.warn("this may not be the wanted backup", { problem });
+  return { ...chosen, catalog };
 }
 
 async function byKey(key: string, { destination, logger }: Job): Promise<FoundSource> {
