@@ -17,7 +17,7 @@ interface Scene extends Stage {
 
 const backlogValueBytes = 400_000;
 /** Without a queue, a put takes a few milliseconds, and a login less than a tenth of a second. */
-const leastFloodMedianMs = { puts: 100, logins: 500 };
+const leastFloodMeanMs = { puts: 100, logins: 500 };
 
 async function slowDisks({ victims, durationMs }: Scene, delayMs: number): Promise<string> {
   for (const { syncs } of victims) syncs!.setDelay(delayMs);
@@ -121,8 +121,9 @@ async function flood(
   await delay(durationMs);
   const { ops, errors, p50Ms } = await finish(crowd);
   const evidence = `${ops} ${of} took ${Math.round(p50Ms)} ms in the median, and ${errors} failed or were given up`;
-  const isStuck = ops === 0 && errors <= atOnce;
-  assert(isStuck || p50Ms >= leastFloodMedianMs[of], `the flood met no queue: ${evidence}`);
+  // Little's law. The median hides a queue that serves its newest request first.
+  const meanMs = (atOnce * durationMs) / (ops + errors);
+  assert(meanMs >= leastFloodMeanMs[of], `the flood met no queue: ${evidence}`);
   return evidence;
 }
 
