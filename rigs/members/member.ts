@@ -245,6 +245,16 @@ export class Member implements AsyncDisposable {
     }
   }
 
+  /** Like `ready`, and waits for the storage's version. A new etcd sets it up to 4 s after it begins to serve. */
+  async versioned(): Promise<void> {
+    await this.ready();
+    using client = this.client();
+    await until(`${this.name} to set its storage version`, async () => {
+      const { version, storageVersion } = await client.maintenance.status(this.endpoint);
+      return storageVersion === version.replace(/\d+$/, "0");
+    });
+  }
+
   /** Transfers leadership to this member, and waits until it reports itself as leader. */
   async lead(members: readonly Member[]): Promise<void> {
     const { tls } = this.#options;

@@ -38,7 +38,7 @@ export class Subject implements AsyncDisposable {
     const folder = mkdtempSync(join(base, `quoin-compat-${program.name.replace(/\W/g, "")}-`));
     const [member] = (await createMembers(program, folder, 1)) as [Member];
     member.start();
-    await member.ready();
+    await member.versioned();
     return new Subject(program.name, member, folder, await front(member));
   }
 
@@ -124,7 +124,7 @@ export class Subject implements AsyncDisposable {
         this.#streams.close();
         await this.#member.stop(operation.signal);
         this.#member.start();
-        await this.#member.ready();
+        await this.#member.versioned();
         return seen;
       }
     }

@@ -133,7 +133,7 @@ async function perform(
   const dir = mkdtempSync(join(tmpdir(), "quoin-ctl-"));
   await using member = freshServer(dir, ports);
   member.start();
-  await member.ready();
+  await member.versioned();
   const known = new Map([["dir", files]]);
   const results: Result[] = [];
   const endpoint = `--endpoints=${member.endpoint.slice(7)}`;

@@ -19,7 +19,7 @@ test("etcdutl answers the same command lines like the real one", {
   {
     await using member = freshServer(dir, ports);
     member.start();
-    await member.ready();
+    await member.versioned();
     using client = member.client();
     for (let i = 0; i < 60; i++) await client.kv.put(`k${i % 20}`, `v${i}`);
     await client.kv.delete("k3");

@@ -40,7 +40,7 @@ for (const source of [real, quoin]) {
     const dir = scratch(t);
     await using member = await memberOf(source!, dir, "source");
     member.start();
-    await member.ready();
+    await member.versioned();
     await fill(member);
     const before = await contents(member);
     for (const saver of ["etcd", "quoin"] as const) {
@@ -76,7 +76,7 @@ test("init fills a folder from which the member boots as the only voter", {
   assert.equal(refused.status, 1);
   assert.match(refused.stderr, /^Error: data dir .* already contains a member/m);
   member.start();
-  await member.ready();
+  await member.versioned();
   using client = member.client();
   const { members } = await client.cluster.memberList();
   assert.deepEqual(

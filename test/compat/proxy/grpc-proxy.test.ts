@@ -49,7 +49,9 @@ test("every flag of etcd's proxies is known, with its default", needsEtcd, () =>
 });
 
 test("etcdctl sees the same namespace as through etcd's proxy", needsEtcd, async (t) => {
-  const [{ endpoint } = assert.fail()] = await startCluster(t, theirs);
+  const [member = assert.fail()] = await startCluster(t, theirs);
+  const { endpoint } = member;
+  await member.versioned();
   for (const key of ["a", "ns", "ns0", "z"]) await etcdctl(endpoint, `put ${key} outside`);
   const transcripts: string[][] = [];
   for (const program of [theirs, ours]) {
