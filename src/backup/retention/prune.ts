@@ -94,8 +94,10 @@ export async function prune(
     counts.untouched = others.length + labelled.length - ours.length;
     counts.kept = ours.length;
     problem = others.map(problemOf).find(Boolean);
-    // Log without a base restores nothing, whoever has written it.
-    const foreign = contents.histories.filter((it) => !states.has(it) && it.bases.length > 0);
+    // Log without a base restores nothing, whoever has written it. A damaged base can be put back.
+    const foreign = contents.histories.filter(
+      (it) => !states.has(it) && (it.bases.length > 0 || it.hasDamagedBase),
+    );
     const manifests = ours.map(({ manifest }) => manifest);
     const aheadMs = leadOverStorageMs(ours.find(({ key }) => key === scope.present));
     const presentMs = nowMs - aheadMs;

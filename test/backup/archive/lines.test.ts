@@ -7,8 +7,9 @@ import { historyKey } from "../../../src/backup/archive/names.ts";
 import { linesIn } from "../../../src/backup/choice/lines.ts";
 import { continuedLine } from "../../../src/backup/identity/line.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { prune } from "../../../src/backup/retention/prune.ts";
 import type { BackupOrigin, Manifest } from "../../../src/backup/types.ts";
-import { jobOn, lineage, madeManifest, prefix, store } from "../made-manifest.ts";
+import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
 import { dayMs, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
 
@@ -177,4 +178,20 @@ test("a cluster that goes on beside a second drill is a rival, although that dri
     await save(restored("c", 50), 70);
     await assert.rejects(newest(), ambiguous, sign);
   }
+});
+
+test("retention leaves the log of another line whose only base is damaged", async () => {
+  const { memory, shop, archive } = storage();
+  await archive(original, 0, 30);
+  const [base = assert.fail()] = (await readArchive(shop)).backups;
+  await memory.delete(base.key);
+  const theirs = memory.keys;
+  const own = await archive(restored("b", 40), 40, 50);
+  for (const last of [60, 70, 80, 90]) await own.write(last);
+  const scope = { prefix, lineage, schedule, history: own.history.id, windowMs: 40_000 };
+  await prune(memory, scope, { keepLast: 1 }, msOf(90));
+  assert.deepEqual(
+    theirs.filter((key) => !memory.objects.has(key)),
+    [],
+  );
 });
