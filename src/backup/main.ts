@@ -160,9 +160,8 @@ async function runCommand(name: BackupCommandName, invocation: Invocation): Prom
     const destination = await openDestination(options.destination, until, variables, logger);
     job = { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
     if (options.kind !== "list") return session.finish(await runJob(options, job, env));
-    const { listArchives, listBackups } = await import("./look-up/list.ts");
-    const backups = await listBackups(options, job);
-    const archives = await listArchives(backups, options, job);
+    const { listStorage } = await import("./look-up/list.ts");
+    const { backups, archives } = await listStorage(options, job);
     const message = `Backups in ${destination.uri}: ${backups.length}.`;
     const report = { outcome: "Succeeded", message, seconds: steps.seconds() } as const;
     return session.finish(report, formatListing(backups, options.output, archives));

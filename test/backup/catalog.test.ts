@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { writeClaim } from "../../src/backup/catalog/records.ts";
 import { BackupError } from "../../src/backup/errors.ts";
-import { listBackups } from "../../src/backup/look-up/list.ts";
+import { listStorage } from "../../src/backup/look-up/list.ts";
 import { formatListing } from "../../src/backup/look-up/list-result.ts";
 import { runNewest } from "../../src/backup/look-up/newest.ts";
 import type { BackupChoice, RestoreJobOptions } from "../../src/backup/options.ts";
@@ -106,7 +106,7 @@ test("a backup behind delete markers is listed, and is restored by its key", asy
   const { key } = manifest;
   await deleteArtifact(destination, key, lineage, 0);
   const job = jobOn(destination);
-  const [listed] = await listBackups({ kind: "list", output: "json" }, job);
+  const [listed] = (await listStorage({ kind: "list", output: "json" }, job)).backups;
   assert.deepEqual([listed?.key, listed?.state, listed?.hidden], [key, "Verified", true]);
   const source = await findSource({ source: key } as RestoreJobOptions, job);
   assert.deepEqual([source.manifest, source.object.version], [manifest, "1"]);
@@ -122,7 +122,8 @@ test("deleted backups that may not be read do not fail the list", async (t) => {
     if (version !== undefined) throw new BackupError("AccessDenied", "no s3:GetObjectVersion");
     return readSmall(key, most);
   });
-  const [deleted, kept] = await listBackups({ kind: "list", output: "json" }, jobOn(destination));
+  const [deleted, kept] = (await listStorage({ kind: "list", output: "json" }, jobOn(destination)))
+    .backups;
   assert.deepEqual([deleted?.hidden, kept?.state], [true, "Verified"]);
   assert.match(deleted?.problem ?? "", /is not allowed/);
 });
@@ -152,7 +153,9 @@ test("the table shows each state, and no control character", async () => {
   destination.objects.delete(storeSound(destination, day(3)).key);
   await writeClaim(destination, { key: madeManifest(day(4)).key, state: "storing", lineage }, 0);
   destination.plant(madeManifest(day(5)).key, new Uint8Array(7));
-  const backups = await listBackups({ kind: "list", cluster, output: "table" }, jobOn(destination));
+  const backups = (
+    await listStorage({ kind: "list", cluster, output: "table" }, jobOn(destination))
+  ).backups;
   const rows = formatListing(backups, "table")
     .trimEnd()
     .split("\n")

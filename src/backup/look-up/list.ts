@@ -3,6 +3,7 @@
 import { ofFamily, readArchive } from "../archive/contents.ts";
 import { timeLineOf } from "../archive/time-line.ts";
 import {
+  hasManifest,
   hiddenIfAllowed,
   readCatalog,
   type StoredBackup,
@@ -15,29 +16,37 @@ import type { ListJobOptions } from "../options.ts";
 import { withHandovers } from "./handed-over.ts";
 import type { ListedArchive, ListedBackup } from "./list-result.ts";
 
-export async function listBackups({ cluster }: ListJobOptions, job: Job): Promise<ListedBackup[]> {
+export async function listStorage(
+  { cluster }: ListJobOptions,
+  job: Job,
+): Promise<{ backups: ListedBackup[]; archives: ListedArchive[] }> {
   const prefix = cluster === undefined ? "" : clusterPrefix(cluster.namespace, cluster.name);
   const hidden = await hiddenIfAllowed(job.destination, prefix, (problem) =>
     job.logger.warn("deleted backups that the storage keeps are not listed", { problem }),
   );
-  const backups = await readCatalog(job.destination, prefix, hidden);
-  return backups.filter(({ kind, isHidden }) => kind !== "deleting" || isHidden).map(listed);
+  const stored = await readCatalog(job.destination, prefix, hidden);
+  const backups = stored
+    .filter(({ kind, isHidden }) => kind !== "deleting" || isHidden)
+    .map(listed);
+  const folders = stored.filter(hasManifest).map(({ key }) => key.slice(0, -baseName(key).length));
+  return {
+    backups,
+    archives: await listArchives(new Set(cluster ? [prefix] : folders), stored, job),
+  };
 }
 
-/** One time line for each family of each cluster among `backups`, or that is asked for. Warns if a restore would refuse. */
-export async function listArchives(
-  backups: readonly ListedBackup[],
-  { cluster }: ListJobOptions,
+/** One time line for each family of each cluster. Warns if a restore would refuse. */
+async function listArchives(
+  prefixes: ReadonlySet<string>,
+  stored: readonly StoredBackup[],
   { destination, logger }: Job,
 ): Promise<ListedArchive[]> {
-  const prefixes = cluster
-    ? [clusterPrefix(cluster.namespace, cluster.name)]
-    : new Set(
-        backups.filter((it) => it.lineage).map(({ key }) => key.slice(0, -baseName(key).length)),
-      );
   const archives: ListedArchive[] = [];
   for (const prefix of prefixes) {
-    const catalog = await readArchive({ destination, prefix });
+    const own = stored.filter(({ key }) => key.startsWith(prefix));
+    // A restore sees no deleted objects, so it judges such a backup by what is left of it.
+    const known = own.some(({ isHidden }) => isHidden) ? undefined : own;
+    const catalog = await readArchive({ destination, prefix }, known);
     for (const { key, format } of catalog.newer)
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
     const problem = ambiguityIn(catalog);

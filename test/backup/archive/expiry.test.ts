@@ -9,7 +9,7 @@ import {
   writeProof,
 } from "../../../src/backup/archive/index.ts";
 import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
-import { listArchives, listBackups } from "../../../src/backup/look-up/list.ts";
+import { listStorage } from "../../../src/backup/look-up/list.ts";
 import { formatListing } from "../../../src/backup/look-up/list-result.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { lossWithout } from "../../../src/backup/retention/chains.ts";
@@ -179,7 +179,8 @@ test("backups in folders that sort after the archive are listed", async () => {
   const { key } = await archiver.base(0);
   const moved = key.replace(prefix, `${prefix}old/`);
   await memory.writeSmall(moved, new Uint8Array(1));
-  const backups = await listBackups({ kind: "list", output: "json", cluster }, jobOn(memory));
+  const backups = (await listStorage({ kind: "list", output: "json", cluster }, jobOn(memory)))
+    .backups;
   assert.deepEqual(
     backups.map((it) => it.key),
     [key, moved],
@@ -237,7 +238,7 @@ test("a copy takes no extra base, and its manifests name no history", async () =
     jobOn(from),
     jobOn(to),
   );
-  const copied = await listBackups({ kind: "list", output: "json" }, jobOn(to));
+  const copied = (await listStorage({ kind: "list", output: "json" }, jobOn(to))).backups;
   assert.deepEqual(
     copied.map((it) => [it.key, it.histories]),
     [[key, undefined]],
@@ -255,8 +256,7 @@ test("the list draws windows, bases, gaps and the proven part", async () => {
   await next.base(50);
   await next.write(71);
   const options = { kind: "list", output: "table" } as const;
-  const backups = await listBackups(options, jobOn(memory));
-  const archives = await listArchives(backups, options, jobOn(memory));
+  const { backups, archives } = await listStorage(options, jobOn(memory));
   const text = formatListing(backups, "table", archives);
   assert.match(text, /^B={9}B={9}B-{19}\.{10}B-{21}$/m);
   assert.match(text, /00:40:00.000Z +\S+00:50:00.000Z +Gap +the archiver fell behind/);
