@@ -2,6 +2,7 @@
 
 import { sequenceOf } from "../catalog/family.ts";
 import { clusterPrefix, shortHash } from "../object-keys.ts";
+import { strayMarksOf } from "../older/strays.ts";
 import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
 import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
 import { byEnd } from "./runs.ts";
@@ -58,24 +59,14 @@ export const parentIdOf = (prefix: string, lineage: string): string =>
 export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
   parentIdOf(clusterPrefix(cluster.namespace, cluster.name), lineage);
 
-/**
- * The parents of a cluster that is restored from this backup, nearest first. A backup is a stray if it belongs
- * to no history although there may have been one. It may be of an emptied cluster that has kept its lineage.
- */
+/** The parents of a cluster that is restored from this backup, nearest first. */
 export function pastOf(backup: Manifest): string[] {
-  const { archive, origin, key, quoinVersion } = backup;
-  // Since 0.4, a backup lacks these ends only if the Job could not list the storage.
-  const isStray = origin ? origin.others?.length !== 0 : quoinVersion !== "0.1.0";
-  const stray = isStray ? [`stray-${shortHash(key)}`] : [];
-  const own = archive?.histories.length ? archive.histories : [...stray, backupParentOf(backup)];
+  const { archive, origin } = backup;
+  const own = archive?.histories.length
+    ? archive.histories
+    : [...strayMarksOf(backup), backupParentOf(backup)];
   return [...new Set([...own, ...(origin?.parents ?? [])])];
 }
-
-/** The parents that prove descent. After a stray backup, a lineage does not. */
-export const provingIn = (parents: readonly string[]): readonly string[] =>
-  parents.some((id) => id.startsWith("stray-"))
-    ? parents.filter((id) => !id.startsWith("backup-"))
-    : parents;
 
 /** Stands among the parents of a standby that was promoted, which tells it from a restored copy. */
 export const promotionMark = (history: string, revision: number): string =>

@@ -55,7 +55,7 @@ export {
   choiceOfWindow,
   described,
   type ResolvedTarget,
-  severalLines,
+  SeveralLines,
 } from "./resolved.ts";
 export { byEnd } from "./runs.ts";
 export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";

@@ -23,7 +23,7 @@ import {
   choiceOfBackup,
   choiceOfWindow,
   resolvedIn,
-  severalLines,
+  SeveralLines,
   unavailable,
 } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
@@ -46,7 +46,7 @@ export function newestState(
   const isChosen =
     backup?.origin?.line?.parent !== undefined &&
     among.every((it) => it.windows.length === 0 || areApart(backup, it));
-  if (lines.length > 1 && !isChosen) throw severalLines(twoClusters, lines.map(choiceOf));
+  if (lines.length > 1 && !isChosen) throw new SeveralLines(twoClusters, lines.map(choiceOf));
   const undecided = isChosen ? backups.filter((it) => !areApart(it, backup)) : backups;
   for (const line of lines) assertNoRival(line, among, undecided);
   if (backup !== undefined || head === undefined) {
@@ -108,7 +108,8 @@ function assertNoRival(
   const [rival] = backups
     .filter((it) => sequenceOf(it) > since && standingOf(it, head, among) === "Rival")
     .sort(newestFirst);
-  if (rival !== undefined) throw severalLines(twoClusters, [choiceOf(head), choiceOfBackup(rival)]);
+  if (rival !== undefined)
+    throw new SeveralLines(twoClusters, [choiceOf(head), choiceOfBackup(rival)]);
 }
 
 /** Throws if newer log is broken. Log that has never had a base only gives a warning. */

@@ -82,8 +82,17 @@ function keysOf(backup: Manifest | undefined): string {
   return keys === undefined ? "" : ` and ${keys} ${keys === 1 ? "key" : "keys"}`;
 }
 
-export const severalLines = (what: string, choices: readonly string[]): BackupError =>
-  new BackupError(
-    "AmbiguousSource",
-    `${what}: ${choices.slice(-namedMax).join("; ")}. Nothing was restored. Choose the one that your clients used.`,
-  );
+/** A refusal to choose. */
+export class SeveralLines extends BackupError {
+  /** A sentence with the cause, and the flag that chooses each candidate. */
+  readonly candidates: string;
+
+  constructor(what: string, choices: readonly string[]) {
+    const candidates = `${what}: ${choices.slice(-namedMax).join("; ")}.`;
+    super(
+      "AmbiguousSource",
+      `${candidates} Nothing was restored. Choose the one that your clients used.`,
+    );
+    this.candidates = candidates;
+  }
+}

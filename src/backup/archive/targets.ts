@@ -32,7 +32,7 @@ import {
   namedMax,
   type ResolvedTarget,
   resolvedIn,
-  severalLines,
+  SeveralLines,
   unavailable,
 } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
@@ -141,7 +141,7 @@ function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow |
     );
   }
   const choices = [...others, chosen].map((it) => choiceOfWindow(it, historyOf(catalog, it)));
-  throw severalLines(`Several histories have ${targetTime}`, choices);
+  throw new SeveralLines(`Several histories have ${targetTime}`, choices);
 }
 
 function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {

@@ -182,7 +182,7 @@ function descentOf(
   const stored = (id: string) => histories.find((it) => it.id === id);
   // A start that was killed leaves a hold without a history. The nearest parent must be a stored one.
   const held = ancestry.held.toSorted((a, b) => Number(!stored(a)) - Number(!stored(b)));
-  // Members do not remember a history whose hold an archiver has released, but its heir's record does.
+  // Members do not remember a history whose hold an archiver has released, but the next history's record does.
   const withTheirs = (ids: readonly string[], field: "parents" | "continues"): string[] =>
     ids.flatMap((id) => [id, ...(stored(id)?.origin?.[field] ?? [])]);
   const givenUp = ancestry.past.filter((id) => cause === "FellBehind" && id === before?.id);

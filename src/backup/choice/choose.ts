@@ -4,6 +4,7 @@ import {
   type ArchiveContents,
   type ArchivedState,
   resolveTarget,
+  SeveralLines,
   windowsOf,
   withUnlisted,
 } from "../archive/index.ts";
@@ -129,10 +130,9 @@ export function ambiguityIn(contents: ArchiveContents): string | undefined {
     choose(contents);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    if (error.code !== "AmbiguousSource") return undefined;
-    const [candidates] = error.message.split(" Nothing was restored.");
+    if (!(error instanceof SeveralLines)) return undefined;
     return (
-      `A restore would now refuse to choose. ${candidates} ` +
+      `A restore would now refuse to choose. ${error.candidates} ` +
       "Give each cluster a name or a prefix of its own, and delete the backups that you do not need."
     );
   }

@@ -7,7 +7,7 @@ import {
   choiceOfBackup,
   choiceOfWindow,
   endOf,
-  severalLines,
+  SeveralLines,
   standingOf,
 } from "../archive/index.ts";
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
@@ -43,7 +43,7 @@ export function severalHeads(heads: readonly Line[], verified: ReadonlySet<Manif
   const what = heads.every(isApart)
     ? "Backups of unrelated clusters have this name, as after an emptied disk or beside a running copy"
     : "Several clusters of this name were alive at the same time";
-  return severalLines(what, choices);
+  return new SeveralLines(what, choices);
 }
 
 /** Names the parent, and the ended lines that nothing is known to have replaced. `said` may name some already. */

@@ -2,49 +2,33 @@
 
 import { hostname } from "node:os";
 import { quoinpb } from "../../client/archive/index.ts";
-import { type Client, RpcError } from "../../client/index.ts";
+import { RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import {
   type ArchiveContents,
-  type ArchiveStore,
-  endOf,
   lastTakeovers,
   nextSequence,
   promotionMark,
 } from "../archive/index.ts";
 import type { Descent } from "../catalog/family.ts";
 import { type Line, linesIn, overlap, unique } from "../choice/lines.ts";
-import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
-import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
+import { askTimeoutMs, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
-import type { Job } from "../job.ts";
-import { compareHashes, type Evidence } from "../older/hashes.ts";
-import { clusterIdOf } from "../older/labels.ts";
+import { parentWithoutId } from "../older/parent.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
+import { type AskedCluster, compare } from "./compare.ts";
 import {
   candidatesOf,
   continuedLine,
   hasItsId,
-  isAtItsPlace,
-  isHeld,
   newLine,
   type OwnLine,
   parentOf,
-  presumedParent,
   type RunningCluster,
   recordOf,
 } from "./line.ts";
 import { placesOf, suffixOf } from "./places.ts";
-
-export interface AskedCluster extends Pick<Job, "signal" | "nowMs"> {
-  readonly client: Client;
-  readonly member: Pick<
-    ChosenMember,
-    "endpoint" | "clusterId" | "revision" | "applied" | "possiblyStale"
-  >;
-  readonly store: ArchiveStore;
-}
 
 export interface Identified {
   /** They replace the command's own, where it has defaults. */
@@ -58,8 +42,6 @@ type Options = SaveOptions | ArchiveOptions;
 
 /** A manifest must fit into a Job's report. */
 const parentsMax = 6;
-/** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
-const bumpMin = 100_000;
 
 /**
  * `contents` is undefined if the storage cannot be listed. With `mayGoOn`, a member that refuses a question
@@ -175,68 +157,6 @@ async function begunUnlisted(
   if (!own.given || !line || fork || line.isOlder) return undefined;
   if (line.states.some(({ origin }) => origin?.line)) return undefined;
   return (await compare(own, line, asked, false)) === "Other" ? undefined : line;
-}
-
-async function compare(
-  own: RunningCluster,
-  line: Line,
-  asked: AskedCluster,
-  needsProof: boolean,
-): Promise<Evidence> {
-  const { client, member, store, signal } = asked;
-  const { endpoint } = member;
-  if (clusterIdOf(line.newest) !== own.clusterID) return "Other";
-  // An older release's line may hold several clusters, and only the last one can go on.
-  const history = line.histories.findLast((it) =>
-    isHeld(own, line) ? own.held.includes(it.id) : it === line.newest || !line.isOlder,
-  );
-  // A copy may have saved into a line whose log this cluster still writes.
-  const last = line.backups.findLast((it) => !it.possiblyStale) ?? line.backups.at(-1);
-  const backup = isHeld(own, line) ? undefined : last;
-  const log = history ?? line.histories.find(({ id }) => backup?.archive?.histories.includes(id));
-  const ofOwn = log?.clusterID === own.clusterID ? log : undefined;
-  // A Job that could not list has compared nothing, so the last backup may not be the furthest.
-  const saved = line.backups
-    .filter((it) => backup && own.identity && it.origin?.identity?.id === own.identity.id)
-    .reduce((most, { revision }) => Math.max(most, revision), backup?.revision ?? 0);
-  if (await lacks(Math.max(saved, ofOwn ? endOf(ofOwn).revision : 0), asked)) return "Other";
-  if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
-  if (backup === undefined) return "None";
-  const entry = hasItsId(own, line) && backup.origin?.entry;
-  const has = entry
-    ? await hasEntry(client, endpoint, quoinpb.newPosition(entry), signal)
-    : undefined;
-  if (has !== undefined) return has ? "Same" : "Other";
-  if (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term) return "Other";
-  // A hash reads all data, and etcd applies no writes meanwhile.
-  const isUsual = own.identity ? hasItsId(own, line) : own.given !== undefined;
-  if (isUsual && !needsProof && isAtItsPlace(own, line)) return "None";
-  return await compareHashes(client, endpoint, backup, signal);
-}
-
-/** The storage may have been listed after the member's last answer. */
-async function lacks(revision: number, { client, member, signal }: AskedCluster): Promise<boolean> {
-  if (member.revision >= revision || member.possiblyStale) return member.revision < revision;
-  const options = { endpoint: member.endpoint, timeoutMs: askTimeoutMs, signal };
-  return Number((await readLinearizably(client, options)).header?.revision) < revision;
-}
-
-/** etcd records no parent. Unless its restore has compacted, it still has the hash of the backup. */
-async function parentWithoutId(
-  own: RunningCluster,
-  lines: readonly Line[],
-  { client, member, signal }: AskedCluster,
-): Promise<Line | undefined> {
-  if (own.identity !== undefined) return undefined;
-  const lasts = lines.flatMap(
-    ({ backups }) => backups.findLast(({ revision }) => revision <= member.revision) ?? [],
-  );
-  const restored = lasts.filter((it) => clusterIdOf(it) !== own.clusterID);
-  for (const backup of restored.reverse().slice(0, 3)) {
-    if ((await compareHashes(client, member.endpoint, backup, signal)) === "Same")
-      return lines.find(({ backups }) => backups.includes(backup));
-  }
-  return member.revision - member.applied >= bumpMin ? presumedParent(own, lines) : undefined;
 }
 
 async function hasTakenOver(

@@ -1,7 +1,7 @@
 /** Decides which stored line a running cluster continues, or begins one (src/backup/choice/DESIGN.md#lines). */
 
 import { parentIdOf } from "../archive/index.ts";
-import { ancestorsMax, type Descent, sequenceOf } from "../catalog/family.ts";
+import { ancestorsMax, type Descent } from "../catalog/family.ts";
 import { type Line, labelledBy, overlap, replacedBy, unique } from "../choice/lines.ts";
 import type { Evidence } from "../older/hashes.ts";
 import { clusterIdOf, lineOfLabel } from "../older/labels.ts";
@@ -136,17 +136,6 @@ export function parentOf(own: RunningCluster, lines: readonly Line[]): Line | un
   return parents.length === 0 && parentRevision > 1 ? lines.findLast(isSource) : undefined;
 }
 
-/** The line that a restored cluster without an ID presumably goes on from. */
-export function presumedParent(own: RunningCluster, lines: readonly Line[]): Line | undefined {
-  // A copied disk or a folder that was put back has the bump of its original.
-  if (lines.some(({ newest }) => clusterIdOf(newest) === own.clusterID)) return undefined;
-  const named = own.given && labelledBy(own.given, lines);
-  const byLastUse = (named ?? lines).toSorted(
-    (a, b) => sequenceOf(a.newest) - sequenceOf(b.newest),
-  );
-  return byLastUse.findLast((it) => isAtItsPlace(own, it)) ?? (named && byLastUse.at(-1));
-}
-
 /** Whether the line was restored from the cluster, or has replaced it. */
 const comesAfter = ({ replaces = [], newest }: Line, { identity }: RunningCluster): boolean =>
   identity !== undefined &&
@@ -202,8 +191,8 @@ export function newLine(own: RunningCluster, lines: readonly Line[], how: Beginn
     .filter((of) => !lines.some((it) => it.id === of));
   const replaces = unique([...replaced.map((it) => it.id), ...remembered]).slice(0, replacedMax);
   // A lineage of its own says that a copy is not meant to stand for its parent.
-  const isHeir = parent !== undefined && (given === undefined || named.includes(parent));
-  const line = { id, since, ...(isHeir && { parent: parent.id }) };
+  const standsForParent = parent !== undefined && (given === undefined || named.includes(parent));
+  const line = { id, since, ...(standsForParent && { parent: parent.id }) };
   return { ...labels, line: { ...line, ...(replaces.length > 0 && { replaces }) } };
 }
 

@@ -52,8 +52,8 @@ export async function findPromoted(
       .map(promotionIn)
       .find((it) => it !== undefined && ancestry.includes(it.history));
   const examine = async (name: string): Promise<Successor[]> => {
-    const heirs = (name === prefix ? here : await samplesIn(name)).filter(promotionOf);
-    const [newest, log] = [heirs.at(-1), heirs.findLast(isHistory)];
+    const promoted = (name === prefix ? here : await samplesIn(name)).filter(promotionOf);
+    const [newest, log] = [promoted.at(-1), promoted.findLast(isHistory)];
     // The list of parents is cut, so it may have lost an ancestor's mark.
     if (newest === undefined || ancestry.includes(log?.id ?? "")) return [];
     const segments = log ? await pollSegments({ destination, prefix: name }, log.id) : [];

@@ -142,7 +142,7 @@ export async function samplesOf(destination: Destination, prefix: string): Promi
 }
 
 /** A cluster of another name that was made from this one's data. */
-export interface Offshoot {
+export interface ChildCluster {
   /** `<namespace>/<cluster>`. */
   readonly cluster: string;
   /** Its times and its revision, for a message. */
@@ -154,16 +154,16 @@ export interface Offshoot {
 }
 
 /** `newest` is what a restore of the own name would take. */
-export function offshootsOf(
+export function childrenOf(
   own: Relative,
   newest: ArchivedHistory | Manifest,
   relatives: readonly Relative[],
-): Offshoot[] {
+): ChildCluster[] {
   const sourceEndMs = "id" in newest ? endOf(newest).endMs : Date.parse(newest.startTime);
   const hasGoneOn = (origin: Manifest["origin"], beginMs: number, isOutlived: boolean): boolean => {
     if (!("id" in newest)) return sourceEndMs > beginMs;
     const was = recordedEnd(origin, newest.id);
-    // An offshoot that has seen only the source's earlier histories is older than this one.
+    // A child that has seen only the source's earlier histories is older than this one.
     if (was === undefined && own.contents.histories.some(({ id }) => recordedEnd(origin, id)))
       return true;
     // After a planned move, the old side often runs idle for a while before it is stopped.

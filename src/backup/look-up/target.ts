@@ -27,7 +27,7 @@ import { baseName, clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
 import { findOtherSide, naming, wasReopened } from "./handed-over.ts";
-import { findRelatives, offshootsOf, type Relatives } from "./relatives.ts";
+import { childrenOf, findRelatives, type Relatives } from "./relatives.ts";
 import { awaitSegment, growsAgain, waitFor } from "./waiting.ts";
 
 /** A listing is read again after a longer wait. */
@@ -137,16 +137,16 @@ async function withoutSuccessor(
   let [found, newest] = [first, newestIn(first)];
   if (newest === undefined) return found;
   const relatives = await findRelatives(store, found.catalog);
-  const offshoots = () =>
-    newest ? offshootsOf({ ...store, contents: found.catalog }, newest, relatives.found) : [];
-  const isTakenOver = offshoots().some(({ isSuccessor }) => isSuccessor);
+  const children = () =>
+    newest ? childrenOf({ ...store, contents: found.catalog }, newest, relatives.found) : [];
+  const isTakenOver = children().some(({ isSuccessor }) => isSuccessor);
   if (isTakenOver && "id" in newest && (await growsAgain(store, [newest], job))) {
     found = await reread();
     newest = newestIn(found);
   }
   const name = store.prefix.slice(0, -1);
   const takeover = newest && (await takeoverAt(store, newest, found.catalog));
-  const successors = offshoots()
+  const successors = children()
     .filter(({ isSuccessor, cluster }) => isSuccessor || cluster === takeover?.standby)
     .map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);
   if (takeover !== undefined && successors.length === 0)
@@ -163,7 +163,7 @@ async function withoutSuccessor(
         found.warnings.map((it) => ` ${it}`).join(""),
     );
   }
-  const outliving = offshoots()
+  const outliving = children()
     .filter(({ hasOutlived }) => hasOutlived && !isRunning(found, job))
     .map(
       (it) =>

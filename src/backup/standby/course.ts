@@ -5,18 +5,16 @@ import {
   ancestryOf,
   areConcurrent,
   areOneLine,
-  backupParentOf,
   described,
   endOf,
   headsOf,
   isLater,
   linesOf,
-  pastOf,
-  provingIn,
   shareBase,
 } from "../archive/index.ts";
 import { beganEmpty, sequenceOf } from "../catalog/family.ts";
 import { overlap } from "../choice/lines.ts";
+import { isRelatedWithoutId } from "../older/related.ts";
 import type { DataIdentity, Manifest } from "../types.ts";
 
 /** What a standby has, or had before it found that wrong. */
@@ -58,13 +56,13 @@ export function courseOf(
   const isEnded =
     own === undefined ||
     (own.windows.length > 0 ? !heads.includes(own) : !others.some((it) => areConcurrent(it, own)));
-  const sibling = own && others.find((it) => areOneLine(it, own));
-  const [heir] = isEnded && others.length === 1 ? others : [];
-  const rivals = others.filter((it) => it !== sibling && it !== heir);
-  if (own && sibling && (isEnded || (isOverdue && isAhead(sibling, own))))
-    return { next: sibling, rivals, strangers };
+  const ofOwnLine = own && others.find((it) => areOneLine(it, own));
+  const [head] = isEnded && others.length === 1 ? others : [];
+  const rivals = others.filter((it) => it !== ofOwnLine && it !== head);
+  if (own && ofOwnLine && (isEnded || (isOverdue && isAhead(ofOwnLine, own))))
+    return { next: ofOwnLine, rivals, strangers };
   // An idle source may seem ended until its next segment is due.
-  return { next: isOverdue ? heir : undefined, rivals, strangers };
+  return { next: isOverdue ? head : undefined, rivals, strangers };
 }
 
 const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
@@ -89,22 +87,12 @@ function isRelated(
     if (own && shareBase(history, own)) return true;
     return origin !== undefined && isRelated({ ...history, origin }, followed, all);
   }
-  const parents = history.origin?.parents;
-  if (parents === undefined) {
-    // An older release names no parents, so only a cluster that began empty shows.
-    const [first] = history.bases;
-    if (first === undefined || history.record?.cause !== "Replaced") return true;
-    // An entry raises the revision by one at most, so a higher revision was restored.
-    return first.manifest.revision > first.index + 1;
-  }
-  // A backup that names only its lineage may be from before the archive began.
-  if (provingIn(parents).at(-1) === backupParentOf(manifest)) return true;
-  const known = provingIn([
-    followed.history,
-    ...pastOf(manifest),
-    ...(own ? ancestryOf(own, all) : []),
-  ]);
-  return provingIn(ancestryOf(history, all)).some((id) => known.includes(id));
+  return isRelatedWithoutId(
+    history,
+    manifest,
+    own ? ancestryOf(own, all) : [followed.history],
+    all,
+  );
 }
 
 /** Why the standby does not follow the other histories. Undefined if there are none. */

@@ -6,7 +6,7 @@ import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../
 import { BackupError, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { findRelatives, offshootsOf, type Relatives } from "../look-up/relatives.ts";
+import { childrenOf, findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { StandbyOptions } from "../options.ts";
 import { earlierRestore, lockOut, type RestoreMachine } from "../restore/member.ts";
@@ -231,7 +231,7 @@ class StandbyRun {
   #successors({ note }: HeldState, { found }: Relatives): string[] {
     const { store, catalog } = this.#view;
     const own = catalog.histories.find(({ id }) => id === note.history);
-    return (own ? offshootsOf({ ...store, contents: catalog }, own, found) : [])
+    return (own ? childrenOf({ ...store, contents: catalog }, own, found) : [])
       .filter(({ isSuccessor }) => isSuccessor)
       .map(
         ({ cluster, text }) =>
@@ -284,10 +284,10 @@ class StandbyRun {
     const nowMs = this.#job.nowMs();
     const { rivals, strangers } = follower.course;
     const own = view.histories.find(({ id }) => id === history);
-    const heirs = view.histories.filter(
+    const later = view.histories.filter(
       (it) => own && isLater(it, own) && !rivals.includes(it) && !strangers.includes(it),
     );
-    const ids = [history, ...heirs.map(({ id }) => id)];
+    const ids = [history, ...later.map(({ id }) => id)];
     const source = this.#isBlind ? undefined : view.sourceOf(ids, nowMs, this.#lookedAt);
     const endMs = Math.max(view.endMs(ids), timeMs);
     const silentMs = source === "Live" ? 0 : nowMs - Math.max(view.promisedMs(ids), timeMs);

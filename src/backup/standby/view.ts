@@ -35,6 +35,8 @@ export class ArchiveView {
   /** The followed lineage. Only backups of its family can have writes that the standby lacks. */
   lineage: string | undefined;
   catalog: ArchiveContents = noContents;
+  /** Those of the chosen schedule and lineage, in the order in which they began. */
+  histories: readonly ArchivedHistory[] = [];
   readonly #promises = new Promises();
   /** For each history, the last segment that a poll or the catalog has shown. */
   #lastSegments = new Map<string, Segment | undefined>();
@@ -47,8 +49,7 @@ export class ArchiveView {
     this.lineage = choice.lineage;
   }
 
-  /** In the order in which they began. */
-  get histories(): readonly ArchivedHistory[] {
+  #chosenHistories(): readonly ArchivedHistory[] {
     const { schedule, lineage } = this.#choice;
     const own = this.catalog.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
     if (lineage === undefined) return own;
@@ -69,6 +70,7 @@ export class ArchiveView {
       `${backups.at(-1)?.key} ${histories.at(-1)?.id}`;
     const known = gistOf(this.catalog);
     this.catalog = await readArchive(this.store);
+    this.histories = this.#chosenHistories();
     const isNews = need === "none" || known !== gistOf(this.catalog);
     const toWait = isNews ? 1 : Math.min(roundsMax.amiss, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };

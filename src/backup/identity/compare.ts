@@ -1,0 +1,75 @@
+/** Asks a running cluster whether its data contradicts a stored line. */
+
+import { quoinpb } from "../../client/archive/index.ts";
+import type { Client } from "../../client/index.ts";
+import { type ArchiveStore, endOf } from "../archive/index.ts";
+import type { Line } from "../choice/lines.ts";
+import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
+import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
+import type { Job } from "../job.ts";
+import { compareHashes, type Evidence } from "../older/hashes.ts";
+import { clusterIdOf } from "../older/labels.ts";
+import type { Manifest } from "../types.ts";
+import { hasItsId, isAtItsPlace, isHeld, type RunningCluster } from "./line.ts";
+
+export interface AskedCluster extends Pick<Job, "signal" | "nowMs"> {
+  readonly client: Client;
+  readonly member: Pick<
+    ChosenMember,
+    "endpoint" | "clusterId" | "revision" | "applied" | "possiblyStale"
+  >;
+  readonly store: ArchiveStore;
+}
+
+export async function compare(
+  own: RunningCluster,
+  line: Line,
+  asked: AskedCluster,
+  needsProof: boolean,
+): Promise<Evidence> {
+  const { store, signal } = asked;
+  if (clusterIdOf(line.newest) !== own.clusterID) return "Other";
+  // An older release's line may hold several clusters, and only the last one can go on.
+  const history = line.histories.findLast((it) =>
+    isHeld(own, line) ? own.held.includes(it.id) : it === line.newest || !line.isOlder,
+  );
+  // A copy may have saved into a line whose log this cluster still writes.
+  const last = line.backups.findLast((it) => !it.possiblyStale) ?? line.backups.at(-1);
+  const backup = isHeld(own, line) ? undefined : last;
+  const log = history ?? line.histories.find(({ id }) => backup?.archive?.histories.includes(id));
+  const ofOwn = log?.clusterID === own.clusterID ? log : undefined;
+  // A Job that could not list has compared nothing, so the last backup may not be the furthest.
+  const saved = line.backups
+    .filter((it) => backup && own.identity && it.origin?.identity?.id === own.identity.id)
+    .reduce((most, { revision }) => Math.max(most, revision), backup?.revision ?? 0);
+  if (await lacks(Math.max(saved, ofOwn ? endOf(ofOwn).revision : 0), asked)) return "Other";
+  if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
+  return backup ? await compareBackup(own, line, backup, asked, needsProof) : "None";
+}
+
+/** The cluster has the backup's revision. Its log decides if it can, and otherwise its hash. */
+async function compareBackup(
+  own: RunningCluster,
+  line: Line,
+  backup: Manifest,
+  { client, member: { endpoint }, signal }: AskedCluster,
+  needsProof: boolean,
+): Promise<Evidence> {
+  const entry = hasItsId(own, line) && backup.origin?.entry;
+  const has = entry
+    ? await hasEntry(client, endpoint, quoinpb.newPosition(entry), signal)
+    : undefined;
+  if (has !== undefined) return has ? "Same" : "Other";
+  if (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term) return "Other";
+  // A hash reads all data, and etcd applies no writes meanwhile.
+  const isUsual = own.identity ? hasItsId(own, line) : own.given !== undefined;
+  if (isUsual && !needsProof && isAtItsPlace(own, line)) return "None";
+  return await compareHashes(client, endpoint, backup, signal);
+}
+
+/** The storage may have been listed after the member's last answer. */
+async function lacks(revision: number, { client, member, signal }: AskedCluster): Promise<boolean> {
+  if (member.revision >= revision || member.possiblyStale) return member.revision < revision;
+  const options = { endpoint: member.endpoint, timeoutMs: askTimeoutMs, signal };
+  return Number((await readLinearizably(client, options)).header?.revision) < revision;
+}
