@@ -44,7 +44,10 @@ export async function compare(
     .reduce((most, { revision }) => Math.max(most, revision), backup?.revision ?? 0);
   if (await lacks(Math.max(saved, ofOwn ? endOf(ofOwn).revision : 0), asked)) return "Other";
   if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
-  return backup ? await compareBackup(own, line, backup, asked, needsProof) : "None";
+  if (backup === undefined) return "None";
+  // The cluster may have left the line between this backup and the end of its log.
+  if (needsProof && ofOwn && endOf(ofOwn).revision > backup.revision) return "None";
+  return await compareBackup(own, line, backup, asked, needsProof);
 }
 
 /** The cluster has the backup's revision. Its log decides if it can, and otherwise its hash. */

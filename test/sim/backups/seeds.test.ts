@@ -23,6 +23,7 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
 );
 
 const onceFailed = [
+  "1798791193706",
   "defaults/twins/restores/6",
   "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
 ];

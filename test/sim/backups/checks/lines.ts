@@ -26,7 +26,10 @@ export const shownLives = (scene: Scene, name: string, sinceMs: number): Life[] 
 export const haveIds = ({ world, swarm }: Scene, lives: readonly Life[]): boolean =>
   lives
     .flatMap(({ descent }) => descent)
-    .every(({ startMs }) => startMs >= world.nowMs - world.elapsedMs + swarm.upgradeMs);
+    .every(
+      ({ startMs, isFromBeforeId }) =>
+        !isFromBeforeId && startMs >= world.nowMs - world.elapsedMs + swarm.upgradeMs,
+    );
 
 /** Whether a clock that dates backups or log had been wrong by this time. */
 export const mayBeMisdated = ({ clocks }: Scene, atMs: number): boolean =>

@@ -77,6 +77,8 @@ export class Life {
   isOfArchive = false;
   /** Whether a stored history of its parent had its data. Otherwise nothing shows its descent. */
   hasPast = false;
+  /** Whether its data was copied before its parent had agreed on an ID. */
+  isFromBeforeId = false;
   /** The entry with index i is at i - 1. */
   log: Entry[] = [];
   /** By revision. Only the bump of a reopening leaves a hole. A folder that was put back shares the first ones with its parent. */

@@ -2,7 +2,7 @@
 
 import type { Attempt } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
-import { hasResumed, haveIds } from "../checks/lines.ts";
+import { hasResumed, hasStrangers, haveIds } from "../checks/lines.ts";
 import { checkBound } from "../checks/retention.ts";
 import { roundMs } from "../swarm.ts";
 import type { Stage } from "./stage.ts";
@@ -101,6 +101,9 @@ async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
   // The order of such histories is unknown, so the standby may ask which one to follow.
   const asks = (): boolean =>
     hasResumed(scene, standby.name) && /--history/.test(standby.status?.problem ?? "");
-  if (!(await world.until(() => hasCaughtUp() || asks(), healingMsMax)))
+  // A standby without data refuses as a restore does, if a restored cluster has a lineage of its own.
+  const refuses = (): boolean =>
+    standby.life === undefined && hasStrangers(scene, standby.name, world.nowMs);
+  if (!(await world.until(() => hasCaughtUp() || asks() || refuses(), healingMsMax)))
     world.fail("a standby catches up", `its status stays ${JSON.stringify(standby.status)}`);
 }

@@ -204,14 +204,20 @@ export class Site {
     }
     const { of, log, states, identities, folders } = seed.copy;
     const last = states.at(-1) as Content;
+    const isFromBeforeId = identities.every(({ index }) => index === 0);
     if (seed.birth === "rollback") {
-      const life = Object.assign(born("rollback", of.life, last), { log, states, identities });
+      const life = Object.assign(born("rollback", of.life, last), {
+        log,
+        states,
+        identities,
+        isFromBeforeId,
+      });
       return start(life, (at) => folders[at] as Folder);
     }
     // A recovery keeps one member's log, ends its holds, and raises the revision.
     const life = born("recovery", of.life, { ...last, revision: last.revision + 1_000_000 });
     const [{ held, past }] = folders as [Folder];
-    life.log = log;
+    Object.assign(life, { log, isFromBeforeId });
     const record = childOf(identities.at(-1)?.record, last.revision);
     if (scene.hasIds) life.identities = [{ index: 0, record }];
     return start(life, () => ({
