@@ -1,6 +1,8 @@
 /** What happens in a member's other parts when Raft, the applier or a snapshot reports an event. */
+
 import type { SoftState } from "../core/raft/index.ts";
 import { hexId, noMember, type Term } from "../core/types.ts";
+import { logAlarm } from "./apply/alarms.ts";
 import { leaderLine } from "./log-lines.ts";
 import type { MemberParts } from "./parts.ts";
 import { LogTrimmer } from "./raft/log-trimmer.ts";
@@ -65,6 +67,7 @@ function connectApplier(parts: MemberParts): void {
       parts.ports.logger.warn("message exceeded backend quota; raising alarm");
       proposals.raiseNoSpace();
     },
+    onAlarm: (request) => logAlarm(parts.ports.logger, request),
     onConfChange: (change, raft) => membership.apply(change, raft),
     onEmptyEntry: (term) => termConfirmed(parts, term),
     onTxnSucceeded: (txn) => v2.txnApplied(txn),

@@ -49,6 +49,8 @@ test("a quorum with full memory raises NOSPACE and says why, and a compaction cu
   assert.ok(raised > 0);
   const logs = limited.map((member) => readFileSync(member.logFile, "utf8")).join();
   assert.match(logs, /filled their memory on a quorum; raising alarm/);
+  for (const member of limited)
+    await until("the log line", () => /"alarm raised".*"NOSPACE"/.test(member.log()));
 
   await until("a delete", () => client.kv.delete("k", { prefix: true }));
   // A compaction keeps the tombstones of its own revision.

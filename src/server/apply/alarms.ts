@@ -1,5 +1,6 @@
 /** Holds the cluster's active alarms. Source: etcd server/etcdserver/api/v3alarm. */
 import type { MemberId } from "../../core/types.ts";
+import type { Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
 
 /** Limits the alarms kept for metrics, because root can raise alarms for arbitrary member IDs. */
@@ -45,6 +46,15 @@ export class Alarms {
   reset(): void {
     this.#active.clear();
   }
+}
+
+/** The lines are those of etcd 3.5. */
+export function logAlarm(logger: Logger, { action, alarm, memberId }: rpcpb.AlarmRequest): void {
+  if (action === rpcpb.AlarmAction.GET) return;
+  logger.warn(action === rpcpb.AlarmAction.ACTIVATE ? "alarm raised" : "alarm disarmed", {
+    alarm: alarm === rpcpb.AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE",
+    from: memberId.toString(16),
+  });
 }
 
 const keyOf = (id: MemberId, type: rpcpb.AlarmType): string => `${type}/${id}`;

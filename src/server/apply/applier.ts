@@ -45,6 +45,8 @@ interface ApplierLinks {
   readonly onEmptyEntry: (term: Term) => void;
   /** A txn has taken its success branch. Called before its proposer is answered. */
   readonly onTxnSucceeded?: (txn: rpcpb.TxnRequest) => void;
+  /** The request has raised, cleared or listed an alarm. */
+  readonly onAlarm?: (request: rpcpb.AlarmRequest) => void;
   /** Whether the request would exceed the quota. */
   readonly isOverQuota: (request: rpcpb.InternalRaftRequest) => boolean;
   readonly onOverQuota: () => void;
@@ -341,6 +343,9 @@ export class Applier {
     this.#current = undefined;
     if (request.txn !== undefined && !isError && outcome.kind === "txn" && outcome.succeeded) {
       this.#links.onTxnSucceeded?.(request.txn);
+    }
+    if (request.alarm && !isError && outcome.kind === "alarms" && outcome.alarms.length > 0) {
+      this.#links.onAlarm?.(request.alarm);
     }
     if (!isError && outcome.kind === "handover" && outcome.bump !== undefined) {
       this.#links.onCompacted(outcome.bump.revision, outcome.bump.previous);
