@@ -110,7 +110,9 @@ function notesOn(rule: quotapb.Rule, before: QuotaListing, rows: readonly QuotaR
   const notes = [
     !before.isOn &&
       "This is the first quota. From now on, etcd and Quoin before 0.8 cannot be members.",
-    old !== undefined && flagsOf(old) !== flagsOf(rule) && `It replaces ${flagsOf(old)}.`,
+    old !== undefined &&
+      flagsOf(old) !== flagsOf(rule) &&
+      `For ${name}, it replaces ${flagsOf(old)}.`,
     old?.reportOnly === false &&
       rule.reportOnly &&
       `Warning: the limit of ${name} is no longer enforced`,

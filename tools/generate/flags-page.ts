@@ -87,4 +87,4 @@ function nestedKeys(section: FileSection, prefix: string): string[][] {
 }
 
 /** Marks flag names as code, and also words that Markdown would read as emphasis. */
-const prose = (help: string): string => help.replace(/--[a-z-]+|\*|\b_\S*\w/g, code);
+const prose = (help: string): string => help.replace(/--[a-z\d-]+|\*|\b_\S*\w/g, code);
