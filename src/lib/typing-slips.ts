@@ -30,6 +30,6 @@ export const slipInUrl = (text: string): string | undefined =>
 export function slipInNumber(text: string): string | undefined {
   if (/\d[,'’_\s]\d/.test(text)) return "has a decimal comma or grouped digits (write 1.5 or 1500)";
   if (/(?<![\d.])[1-9]\d{0,2}\.\d{3}(?!\d)/.test(text))
-    return "has a point that may group thousands (leave it out, or write a fourth decimal)";
+    return "has a point that may group thousands (leave it out, or give a fraction a fourth decimal)";
   return /(?![0-9])\p{Nd}/u.test(text) ? "has other digits than 0 to 9" : undefined;
 }

@@ -54,6 +54,7 @@ export {
   choiceOfBackup,
   choiceOfWindow,
   described,
+  keysOf,
   type ResolvedTarget,
   SeveralLines,
 } from "./resolved.ts";

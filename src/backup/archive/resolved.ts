@@ -77,7 +77,8 @@ export function choiceOfWindow(window: ArchiveWindow, { clusterID }: ArchivedHis
 export const choiceOfBackup = (it: Manifest): string =>
   `--key=${it.key} has cluster ${it.cluster.clusterID} with revision ${it.revision} (${it.startTime})${keysOf(it)}`;
 
-function keysOf(backup: Manifest | undefined): string {
+/** Ends the description of a backup. Empty if its manifest has no count. */
+export function keysOf(backup: Manifest | undefined): string {
   const keys = backup?.origin?.keys;
   return keys === undefined ? "" : ` and ${keys} ${keys === 1 ? "key" : "keys"}`;
 }

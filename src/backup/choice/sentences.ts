@@ -73,7 +73,10 @@ export function aboutOthers(
   const others = earlier.filter((it) => it !== parent && !isReplaced(it)).reverse();
   if (others.length > 0) {
     const states = listed(others.map((it) => newestOf(it, verified) as string));
-    warnings.push(`The cluster's data was replaced. This name had other data before: ${states}.`);
+    const isEmpty = "key" in chosen && chosen.origin?.keys === 0;
+    warnings.push(
+      `The cluster's data was replaced${isEmpty ? ", and this backup has no keys" : ""}. This name had other data before: ${states}.`,
+    );
   }
   return { warnings, remarks };
 }

@@ -105,7 +105,10 @@ class HandOver {
       this.#wait("Preparing", await this.#whyNotReady(histories, state));
     } else if (history === undefined) {
       const where = uriOf(this.#place.destination, this.#place.prefix);
-      this.#log("Preparing", `No archiver stores this cluster's log in ${where}. Start one.`);
+      this.#log(
+        "Preparing",
+        `No archiver stores this cluster's log in ${where}. Start one. If one runs, give this command the same --cluster.`,
+      );
     } else if (isPrepared && wasReplaced) throw this.#used();
     else this.#own = await record.change(state, { phase: PREPARED, id, standby, history });
     return undefined;

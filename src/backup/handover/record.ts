@@ -96,5 +96,5 @@ export async function withRecord<T>(
 export const closedForAnother = ({ id }: quoinpb.Handover): BackupError =>
   new BackupError(
     "HandoverUsed",
-    `The cluster is closed for the handover ${id}. Nothing was changed. Go on with that ID, or reopen it.`,
+    `The cluster is closed for the handover ${id}. Nothing was changed. Go on or reopen with that ID: --id=${id}.`,
   );

@@ -102,7 +102,11 @@ async function voidIn(
 ): Promise<Voiding> {
   const given = storeOf(o, job);
   const place = await orFailure(findPlace(o, given, record, state), job);
-  if (place instanceof BackupError) return { place: given, outcome: place };
+  if (place instanceof BackupError) {
+    // The storage's own advice is meant for a save, and says that nothing has changed.
+    const missing = new BackupError(place.code, `${job.destination.uri} does not exist.`);
+    return { place: given, outcome: place.code === "BucketMissing" ? missing : place };
+  }
   if (place === undefined) {
     const problem = `${job.destination.uri} has no such handover, so nothing was written there.`;
     return { place: given, outcome: new BackupError("ArtifactMissing", problem) };

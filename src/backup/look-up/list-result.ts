@@ -19,6 +19,9 @@ export interface ListedBackup {
   readonly hidden?: boolean;
   readonly problem?: string | undefined;
   readonly revision?: number;
+  readonly keys?: number;
+  /** Equal for the backups of one cluster, with no restore or fork between them. */
+  readonly id?: string;
   readonly lineage?: string;
   readonly schedule?: string | undefined;
   readonly possiblyStale?: boolean;
@@ -45,7 +48,18 @@ export interface ListedArchive extends TimeLine {
   readonly gaps: readonly ListedGap[];
 }
 
-const head = ["CLUSTER", "TIME", "REVISION", "SIZE", "STATE", "LINEAGE", "KEY", "ENCRYPTED FOR"];
+const head = [
+  "CLUSTER",
+  "TIME",
+  "REVISION",
+  "SIZE",
+  "STATE",
+  "LINEAGE",
+  "KEY",
+  "ENCRYPTED FOR",
+  "KEYS",
+  "ID",
+];
 
 /** Whoever can write to the storage must not control the terminal. */
 const printable = (text: string): string => text.replace(/\p{C}/gu, "?");
@@ -67,7 +81,7 @@ function backupTable(backups: readonly ListedBackup[]): string {
   const rows = backups.map((it) =>
     [
       ...[it.cluster, inSeconds(it.time), it.revision, binarySize(it.sizeBytes)],
-      ...[stateOf(it), it.lineage, it.key, it.recipients?.join(",")],
+      ...[stateOf(it), it.lineage, it.key, it.recipients?.join(","), it.keys, it.id],
     ].map((cell) => (cell === undefined ? cell : printable(String(cell)))),
   );
   return table(head, rows);

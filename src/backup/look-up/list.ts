@@ -80,7 +80,7 @@ function listed(backup: StoredBackup): ListedBackup {
   }
   const { cluster, startTime, sizeBytes, revision, lineage, schedule, possiblyStale } =
     backup.manifest;
-  const { verified, encryption, lock, archive } = backup.manifest;
+  const { verified, encryption, lock, archive, origin } = backup.manifest;
   const damage = visibleDamage(backup);
   const problem = damage === undefined ? backup.failure?.message : `${key} ${damage}`;
   return {
@@ -91,6 +91,8 @@ function listed(backup: StoredBackup): ListedBackup {
     ...{ sizeBytes, revision, lineage, schedule, possiblyStale, lock, problem },
     verified: problem === undefined ? verified : undefined,
     recipients: encryption?.recipients,
+    ...(origin?.keys !== undefined && { keys: origin.keys }),
+    ...(origin?.line && { id: origin.line.id }),
     ...(archive && { histories: archive.histories }),
     ...(archive?.extra && { extra: true }),
   };

@@ -9,6 +9,7 @@ import {
   growthOf,
   type HistoryRecord,
   historyIds,
+  keysOf,
   manifestsOf,
   parentIdOf,
   readArchive,
@@ -185,10 +186,11 @@ export function childrenOf(
     const endMs = stored.reduce((most, it) => Math.max(most, it.endMs), last.beginMs);
     const revision = stored.reduce((most, it) => Math.max(most, it.revision), 0);
     const hasOutlived = endMs > sourceEndMs;
+    const keys = keysOf(manifestsOf(relative.contents).sort(newestFirst)[0]);
     const hasBase = manifestsOf(relative.contents).some((it) => sequenceOf(it) >= last.sequence);
     return {
       cluster: relative.prefix.slice(0, -1),
-      text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}${hasBase ? "" : ", but no base yet, so it cannot be restored"}`,
+      text: `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(last.beginMs)} to ${utcText(endMs)}${hasBase ? keys && `,${keys} in its last backup` : ", but no base yet, so it cannot be restored"}`,
       isSuccessor: starts.some(({ origin, beginMs }) => !hasGoneOn(origin, beginMs, hasOutlived)),
       hasOutlived,
     };

@@ -11,6 +11,7 @@ import {
   dueMsOf,
   endOf,
   type HandoverNote,
+  keysOf,
   lastTakeovers,
   manifestsOf,
   type ResolvedTarget,
@@ -155,10 +156,11 @@ async function withoutSuccessor(
     const own =
       "id" in newest
         ? `--history=${newest.id} has the state before (revision ${endOf(newest).revision}, ${utcText(endOf(newest).endMs)})`
-        : `--key=${newest.key} has the state before (revision ${newest.revision}, ${newest.startTime})`;
+        : `--key=${newest.key} has the state before (revision ${newest.revision}, ${newest.startTime})${keysOf(newest)}`;
     throw new BackupError(
       "AmbiguousSource",
-      `${takeover ? "A standby" : "A cluster of another name"} has taken over from the newest restorable state of ${name}. ` +
+      `${takeover ? "A standby" : "A cluster of another name"} has taken over from the newest restorable state of ${name}` +
+        (takeover ? ". " : ", or is a copy of it. ") +
         `Nothing was restored. Choose the one that your clients used: ${[...successors, own].join("; ")}.` +
         found.warnings.map((it) => ` ${it}`).join(""),
     );

@@ -11,6 +11,11 @@ export interface Outlook {
   readonly remark?: string;
 }
 
+const besideParent =
+  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own.";
+const fromAnotherName =
+  "This cluster was restored. If its parent has another name in this storage, a restore of that name refuses to choose until the parent stores again.";
+
 export function outlookOf(before: ArchiveContents, manifest: Manifest): Outlook {
   const { key, sizeBytes } = manifest;
   const objects = {
@@ -28,9 +33,13 @@ export function outlookOf(before: ArchiveContents, manifest: Manifest): Outlook 
   const isKept = (it: Line): boolean =>
     it !== own && it.backups.length > 0 && !own?.replaces?.includes(it.id);
   const other = lines.findLast(isKept);
-  if (own === undefined || other === undefined) return {};
+  if (own === undefined) return {};
+  const isFirst = lines.length === 1 && own.backups.length === 1;
+  if (isFirst && manifest.origin?.identity?.parents) return { remark: fromAnotherName };
+  if (other === undefined) return {};
   const kept = `Retention leaves the other backups of this name until you delete them: ${newestOf(other)}.`;
-  if (own.parent !== undefined || own.replaces?.length) return { remark: kept };
+  if (own.replaces?.length) return { remark: kept };
+  if (own.parent !== undefined) return { remark: `${besideParent} ${kept}` };
   return {
     warning:
       "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +

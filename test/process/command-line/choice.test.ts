@@ -6,7 +6,16 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { quoin } from "../../../rigs/members/member.ts";
 import { Site } from "../undo/rig.ts";
-import { Daemon, dryRun, etcdutlRestore, replaceData, reportOf, revisionsIn, save } from "./rig.ts";
+import {
+  backupsOf,
+  Daemon,
+  dryRun,
+  etcdutlRestore,
+  replaceData,
+  reportOf,
+  revisionsIn,
+  save,
+} from "./rig.ts";
 
 const nightly = "--lineage=orders --schedule=prod/nightly --keep-daily=7 --keep-weekly=4";
 
@@ -18,6 +27,22 @@ test("an emptied cluster with a fixed lineage deletes nothing, and both commands
   for (const { warning = "" } of [await reportOf(site, "save", nightly), await dryRun(site)])
     assert.match(warning, new RegExp(`--key=${key} .*revision 2 .* 1 key`));
   assert.deepEqual(await revisionsIn(site), [2, 1]);
+  assert.match((await dryRun(site)).warning ?? "", /has no keys/);
+  const [good, emptied] = await backupsOf(site);
+  assert.deepEqual([good?.keys, emptied?.keys, good?.id === emptied?.id], [1, 0, false]);
+});
+
+test("the first save of a clone says what a restore of its parent's name now does", async () => {
+  await using site = await Site.start(quoin);
+  await using clone = await Site.start(quoin);
+  const { key } = await save(site);
+  await replaceData(clone, () => site.run(etcdutlRestore(clone, key, "clone")));
+  const said = async (name: string): Promise<string> =>
+    (await reportOf(site, "save", `--endpoints=${clone.member.endpoint} --cluster=${name}`))
+      .message;
+  assert.match(await said("staging/etcd"), /refuses to choose/);
+  assert.doesNotMatch(await said("staging/etcd"), /refuses to choose/);
+  assert.match(await said("default/etcd"), /a restore now takes its data/);
 });
 
 test("a recovery of an emptied cluster does not replace the data before it", async () => {
