@@ -194,6 +194,8 @@ export class Host {
           throw new Violation(`${this.name} applies entry ${at}, ${end}`);
         }
         witness.applied(this.name, at, request, outcome as ApplyOutcome, waited);
+        if (request.clusterMemberAttrSet)
+          witness.published(at, request.clusterMemberAttrSet.identity?.id, state);
         for (const { remainingTtl } of request.leaseCheckpoint?.checkpoints ?? [])
           this.#cluster.happened(
             remainingTtl > 0 ? "lease checkpoint" : "renewal clears a checkpoint",

@@ -35,7 +35,9 @@ export class Witness {
   readonly #entries = new Map<number, WitnessedEntry>();
   #lastIndex = 0;
   /** The first publication. */
-  #named: { readonly index: number; readonly id: string | undefined } | undefined;
+  #named:
+    | { readonly index: number; readonly id: string | undefined; readonly isLate: boolean }
+    | undefined;
   /** The index of each request, by its ID. */
   readonly #indexes = new Map<bigint, number>();
   readonly #hashes = new Map<string, { hash: number; by: string }>();
@@ -93,8 +95,6 @@ export class Witness {
       };
       this.#entries.set(index, entry);
       this.#lastIndex = index;
-      const published = request.clusterMemberAttrSet;
-      if (published) this.#named ??= { index, id: published.identity?.id };
       this.#lease(request, expected);
       this.#world.mark(this.model.revision);
     } else if (entry.identity !== identity) {
@@ -125,10 +125,19 @@ export class Witness {
     }
   }
 
+  published(
+    index: number,
+    id: string | undefined,
+    { cluster }: Pick<StateMachine, "cluster">,
+  ): void {
+    // A removal is a sign that the cluster has served, so the members then agree on a late ID.
+    this.#named ??= { index, id, isLate: cluster.state().removed.length > 0 };
+  }
+
   /** Checks that a member has the ID of the first publication. */
   named(who: string, { appliedIndex, identity }: StateMachine["backend"]["meta"]): void {
     const first = this.#named;
-    if (first === undefined || appliedIndex < first.index) return;
+    if (first === undefined || first.isLate || appliedIndex < first.index) return;
     if (identity === undefined || identity.id !== first.id || identity.isLate) {
       fail(
         `${who} has ${JSON.stringify(identity)} at ${appliedIndex}, expected the ID ${first.id}`,
