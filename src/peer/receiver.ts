@@ -55,7 +55,12 @@ export class Receiver {
       response.setHeader("Content-Type", "text/plain; charset=utf-8");
       response.end(`${JSON.stringify({ OK: true, Now: now })}\n`);
     } else if (path.startsWith("/raft/stream/")) {
-      this.#stream(path, request, response);
+      // After a pause, many requests wait that their peer has given up. Proposals sent to those would be lost.
+      // Two turns have a poll between them, which reads the end of such a connection.
+      const { clock } = this.#settings;
+      clock.soon(() =>
+        clock.soon(() => request.socket.writable && this.#stream(path, request, response)),
+      );
     } else {
       sendError(response, 404, "404 page not found");
     }

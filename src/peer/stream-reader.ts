@@ -78,9 +78,17 @@ export class StreamReader {
       ...this.#settings.dial,
     });
     this.#request = sent;
-    this.#cancelDial = this.#settings.clock.after(times.dialTimeoutMs, () => {
-      sent.destroy(new Error("dial timed out"));
-    });
+    const giveUpAfter = (ms: number): void => {
+      this.#cancelDial?.();
+      this.#cancelDial = this.#settings.clock.after(ms, () =>
+        sent.destroy(new Error("dial timed out")),
+      );
+    };
+    giveUpAfter(times.dialTimeoutMs);
+    // A slow peer may be writing to this stream already, and its proposals would be lost. etcd waits as long.
+    sent.once("socket", (socket) =>
+      socket.once("connect", () => giveUpAfter(Math.max(times.readTimeoutMs, times.dialTimeoutMs))),
+    );
     let reason = "connection closed";
     this.#refused = undefined;
     sent.on("error", (e) => {

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer as createHttpServer, type IncomingMessage, request } from "node:http";
-import { connect, createServer, type Socket } from "node:net";
+import {
+  createServer as createHttpServer,
+  type IncomingMessage,
+  request,
+  type ServerResponse,
+} from "node:http";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
@@ -414,6 +419,37 @@ test("a silent stream is redialled after the read timeout", async () => {
   await a.close();
   for (const s of sockets) s.destroy();
   server.close();
+});
+
+test("a request for a stream that its peer has given up does not replace the open one", async (t) => {
+  const [a, b] = await pair();
+  t.after(() => Promise.all([a.close(), b.close()]));
+  const socket = connect(Number(new URL(a.url).port), "127.0.0.1");
+  const headers = [
+    `X-Etcd-Cluster-ID: ${hexId(testCluster)}`,
+    `X-Raft-To: ${hexId(one)}`,
+    "X-Server-Version: 3.7.4",
+    "Host: a",
+  ];
+  socket.end(`GET /raft/stream/message/${hexId(two)} HTTP/1.1\r\n${headers.join("\r\n")}\r\n\r\n`);
+  assert.equal((await socket.toArray()).join(""), "");
+  a.transport.send([message({ type: MessageType.MsgProp, to: two, from: one })]);
+  await holds(() => b.got.length === 1);
+});
+
+test("a peer that has accepted a dial has the read timeout to answer it", async (t) => {
+  const clock = new ManualClock();
+  const slow = createHttpServer().listen(0, "127.0.0.1");
+  await once(slow, "listening");
+  const held: ServerResponse[] = [];
+  slow.on("request", (_, response) => held.push(response));
+  const a = new Rig(one, testCluster, [], { clock });
+  t.after(() => a.close().then(() => slow.close().closeAllConnections()));
+  a.transport.addPeer(two, [`http://127.0.0.1:${(slow.address() as AddressInfo).port}`]);
+  await holds(() => held.length === 2);
+  await clock.advance(4000);
+  for (const response of held.slice(0, 2)) response.flushHeaders();
+  await holds(() => a.transport.activePeers() === 1);
 });
 
 test("close() leaves no timer, and no socket for long", async () => {
