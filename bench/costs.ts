@@ -32,8 +32,12 @@ if (values.members !== "1" && values.members !== "3") {
   process.exit(2);
 }
 
-async function start(program: Program, stack: AsyncDisposableStack): Promise<Cluster> {
-  const cluster = await createCluster(program, values.members === "3" ? 3 : 1, "plain", stack);
+async function start(
+  program: Program,
+  { ports = "plain" }: Row,
+  stack: AsyncDisposableStack,
+): Promise<Cluster> {
+  const cluster = await createCluster(program, values.members === "3" ? 3 : 1, ports, stack);
   for (const member of cluster.members) member.start();
   for (const member of cluster.members) await member.ready();
   return cluster;
@@ -61,16 +65,16 @@ const load = {
   warmupSeconds: 0.5,
 };
 await using builds = new AsyncDisposableStack();
-const subjects = new Map<string, (stack: AsyncDisposableStack) => Promise<Cluster>>([
-  ["this checkout", (stack) => start(quoin, stack)],
+const subjects = new Map<string, (row: Row, stack: AsyncDisposableStack) => Promise<Cluster>>([
+  ["this checkout", (row, stack) => start(quoin, row, stack)],
 ]);
 if (values.quotas) {
-  subjects.set("with 1000 quotas", async (stack) => setQuotas(await start(quoin, stack)));
+  subjects.set("with 1000 quotas", async (row, stack) => setQuotas(await start(quoin, row, stack)));
 }
 for (const name of values.commit) {
   const entry = join(unpack(name, temporaryFolder(builds)), "src", "bin", "quoin.ts");
-  subjects.set(name, (stack) =>
-    start({ name, command: [quoin.command[0], entry, "server"] }, stack),
+  subjects.set(name, (row, stack) =>
+    start({ name, command: [quoin.command[0], entry, "server"] }, row, stack),
   );
 }
 
@@ -79,7 +83,7 @@ async function sample(row: Row, nth: number): Promise<Measurement[][]> {
   await using stack = new AsyncDisposableStack();
   const running: { name: string; cluster: Cluster; windows: Measurement[] }[] = [];
   for (const [name, begin] of subjects)
-    running.push({ name, cluster: await begin(stack), windows: [] });
+    running.push({ name, cluster: await begin(row, stack), windows: [] });
   for (let round = 0; round <= Number(values.rounds); round++) {
     // A member's merges go on after its window, so each must follow the others equally often.
     const order = (nth + round) % 2 === 0 ? running : running.toReversed();
@@ -99,7 +103,7 @@ const compared = [
   ["p99Ms", "p99"],
 ] as const;
 const lines: string[][] = [];
-for (const row of rows.filter(({ name, ports }) => !ports && new RegExp(values.only).test(name))) {
+for (const row of rows.filter(({ name }) => new RegExp(values.only).test(name))) {
   const samples: Measurement[][][] = [];
   for (let i = 0; i < Number(values.starts); i++) samples.push(await sample(row, i));
   for (const [i, name] of [...subjects.keys()].entries()) {
