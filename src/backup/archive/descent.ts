@@ -2,7 +2,6 @@
 
 import { sequenceOf } from "../catalog/family.ts";
 import { clusterPrefix, shortHash } from "../object-keys.ts";
-import { strayMarksOf } from "../older/strays.ts";
 import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
 import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
 import { byEnd } from "./runs.ts";
@@ -58,15 +57,6 @@ export const parentIdOf = (prefix: string, lineage: string): string =>
 
 export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
   parentIdOf(clusterPrefix(cluster.namespace, cluster.name), lineage);
-
-/** The parents of a cluster that is restored from this backup, nearest first. */
-export function pastOf(backup: Manifest): string[] {
-  const { archive, origin } = backup;
-  const own = archive?.histories.length
-    ? archive.histories
-    : [...strayMarksOf(backup), backupParentOf(backup)];
-  return [...new Set([...own, ...(origin?.parents ?? [])])];
-}
 
 /** Stands among the parents of a standby that was promoted, which tells it from a restored copy. */
 export const promotionMark = (history: string, revision: number): string =>

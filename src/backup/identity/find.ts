@@ -14,7 +14,6 @@ import type { Descent } from "../catalog/family.ts";
 import { type Line, linesIn, overlap, unique } from "../choice/lines.ts";
 import { askTimeoutMs, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
-import { parentWithoutId } from "../older/parent.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
 import { type AskedCluster, compare } from "./compare.ts";
@@ -29,6 +28,7 @@ import {
   recordOf,
 } from "./line.ts";
 import { placesOf, suffixOf } from "./places.ts";
+import { parentWithoutId } from "./presumed-parent.ts";
 
 export interface Identified {
   /** They replace the command's own, where it has defaults. */

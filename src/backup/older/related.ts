@@ -1,8 +1,8 @@
 /** Tells a standby whether a history has its source's data, where no ID can tell. Does no I/O. */
 
-import { type ArchivedHistory, ancestryOf, backupParentOf, pastOf } from "../archive/index.ts";
+import { type ArchivedHistory, ancestryOf, backupParentOf } from "../archive/index.ts";
 import type { Manifest } from "../types.ts";
-import { provingIn } from "./strays.ts";
+import { pastOf, provingIn } from "./strays.ts";
 
 /** `manifest` is of the standby's base. `followed` has the followed history and its parents. */
 export function isRelatedWithoutId(

@@ -1,9 +1,10 @@
 /** `quoin backup restore`: a stored object becomes the data of a new cluster's first member. */
+
 import { dirname } from "node:path";
-import { pastOf } from "../archive/index.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { findTarget, storeOf } from "../look-up/target.ts";
+import { pastOf } from "../older/strays.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";

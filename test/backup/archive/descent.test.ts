@@ -9,7 +9,6 @@ import {
   type HistoryRecord,
   newOrigin,
   parentIdOf,
-  pastOf,
   readArchive,
   resolveTarget,
   timeLineOf,
@@ -18,6 +17,7 @@ import {
 import { historyKey } from "../../../src/backup/archive/names.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { pastOf } from "../../../src/backup/older/strays.ts";
 import { provenNowMs } from "../../../src/backup/retention/age.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { courseOf } from "../../../src/backup/standby/course.ts";

@@ -2,15 +2,11 @@
 
 import { randomBytes } from "node:crypto";
 import type { Replay } from "../../../server/index.ts";
-import {
-  type ArchiveContents,
-  pastOf,
-  promotionMark,
-  type ResolvedTarget,
-} from "../../archive/index.ts";
+import { type ArchiveContents, promotionMark, type ResolvedTarget } from "../../archive/index.ts";
 import type { HandoverResult, ReachedPoint } from "../../archive-types.ts";
 import { type Job, uriOf } from "../../job.ts";
 import { type FoundTarget, reported } from "../../look-up/target.ts";
+import { pastOf } from "../../older/strays.ts";
 import type { RestoreJobOptions } from "../../options.ts";
 import { warningField } from "../../report.ts";
 import type { JobReport, Manifest } from "../../types.ts";

@@ -2,10 +2,10 @@
 
 import { sequenceOf } from "../catalog/family.ts";
 import { type Line, labelledBy } from "../choice/lines.ts";
-import type { AskedCluster } from "../identity/compare.ts";
-import { isAtItsPlace, type RunningCluster } from "../identity/line.ts";
-import { compareHashes } from "./hashes.ts";
-import { clusterIdOf } from "./labels.ts";
+import { compareHashes } from "../older/hashes.ts";
+import { clusterIdOf } from "../older/labels.ts";
+import type { AskedCluster } from "./compare.ts";
+import { isAtItsPlace, type RunningCluster } from "./line.ts";
 
 /** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
 const bumpMin = 100_000;
