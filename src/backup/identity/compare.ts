@@ -46,7 +46,7 @@ export async function compare(
   if (ofOwn && (await hasOtherLog(asked, store, ofOwn, signal))) return "Other";
   if (backup === undefined) return "None";
   // The cluster may have left the line between this backup and the end of its log.
-  if (needsProof && ofOwn && endOf(ofOwn).revision > backup.revision) return "None";
+  if (needsProof && ofOwn && endOf(ofOwn).revision >= backup.revision) return "None";
   return await compareBackup(own, line, backup, asked, needsProof);
 }
 
@@ -62,8 +62,15 @@ async function compareBackup(
   const has = entry
     ? await hasEntry(client, endpoint, quoinpb.newPosition(entry), signal)
     : undefined;
-  if (has !== undefined) return has ? "Same" : "Other";
-  if (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term) return "Other";
+  if (has) return "Same";
+  const hasOtherEntry =
+    has === false || (entry && ((await probe(client, endpoint)).applied?.term ?? 0) < entry.term);
+  if (hasOtherEntry) {
+    // A folder that was put back may have lost no write. Its hash would later lead a new line back to this one.
+    const isWhole =
+      isAtItsPlace(own, line) && (await compareHashes(client, endpoint, backup, signal)) === "Same";
+    return isWhole ? "Same" : "Other";
+  }
   // A hash reads all data, and etcd applies no writes meanwhile.
   const isUsual = own.identity ? hasItsId(own, line) : own.given !== undefined;
   if (isUsual && !needsProof && isAtItsPlace(own, line)) return "None";

@@ -24,6 +24,8 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
 
 const onceFailed = [
   "1798791193706",
+  "1798791710714",
+  "plain/rollbacks/restores/wipes/5",
   "defaults/twins/restores/6",
   "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
 ];

@@ -101,19 +101,6 @@ function mayHaveGrown(scene: Scene, earlier: Life, later: Life): boolean {
   );
 }
 
-/**
- * Whether a folder is put back again, after an earlier one took back a backup's last entry, but none of its writes.
- * The hash then shows that backup's line as its own, just as for the original of a copied disk.
- */
-const mayReturnByHash = ({ ledger }: Scene, life: Life): boolean =>
-  life.birth === "rollback" &&
-  ledger.backups.some(
-    ({ image, life: of }) =>
-      of !== life.parent &&
-      life.had(image) &&
-      life.log[image.index - 1] !== of.log[image.index - 1],
-  );
-
 /** Whether two lines may both count as alive. A later restore ends both. */
 export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): boolean {
   const lives = contenders(scene, name, sinceMs);
@@ -132,7 +119,6 @@ export function mayHaveRivals(scene: Scene, name: string, sinceMs: number): bool
     parent !== undefined &&
     parent !== than &&
     (parent.id < than.id || isOlderFolder(parent, than));
-  if (lives.some((it) => mayReturnByHash(scene, it))) return true;
   return lives.some((a) =>
     lives.some(
       (b) => a.id < b.id && (mayHaveGrown(scene, a, b) || isOlderFolder(b, a)) && !isEnded(a, b),
