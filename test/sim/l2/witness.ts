@@ -137,8 +137,11 @@ export class Witness {
   /** Checks that a member has the ID of the first publication. */
   named(who: string, { appliedIndex, identity }: StateMachine["backend"]["meta"]): void {
     const first = this.#named;
-    if (first === undefined || first.isLate || appliedIndex < first.index) return;
-    if (identity === undefined || identity.id !== first.id || identity.isLate) {
+    if (first === undefined || appliedIndex < first.index) return;
+    // A late ID comes with a later publication, and each one may replace it.
+    if (first.isLate) {
+      if (identity?.isLate === false) fail(`${who} has an ID that is not marked as late`);
+    } else if (identity === undefined || identity.id !== first.id || identity.isLate) {
       fail(
         `${who} has ${JSON.stringify(identity)} at ${appliedIndex}, expected the ID ${first.id}`,
       );

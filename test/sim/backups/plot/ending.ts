@@ -103,7 +103,9 @@ async function checkStandby({ scene, site, standby }: Stage): Promise<void> {
     hasResumed(scene, standby.name) && /--history/.test(standby.status?.problem ?? "");
   // A standby without data refuses as a restore does, if a restored cluster has a lineage of its own.
   const refuses = (): boolean =>
-    standby.life === undefined && hasStrangers(scene, standby.name, world.nowMs);
+    standby.life === undefined &&
+    standby.reason === "AmbiguousSource" &&
+    hasStrangers(scene, standby.name, world.nowMs);
   if (!(await world.until(() => hasCaughtUp() || asks() || refuses(), healingMsMax)))
     world.fail("a standby catches up", `its status stays ${JSON.stringify(standby.status)}`);
 }

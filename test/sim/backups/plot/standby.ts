@@ -16,6 +16,8 @@ export class Standby {
   readonly name: string;
   program: Program | undefined;
   status: StandbyStatus | undefined;
+  /** Why its last process failed. */
+  reason: string | undefined;
   /** The life of the base that it has loaded last. */
   life: Life | undefined;
   isEnded = false;
@@ -71,6 +73,7 @@ export class Standby {
       const program = this.#start();
       const report = await program.ended;
       this.status = undefined;
+      this.reason = report?.reason;
       if (report?.outcome !== "Succeeded") continue;
       const restored = takeRestored(scene, this.#dataDir);
       const startMs = this.#asked?.atMs ?? world.nowMs;
