@@ -96,7 +96,7 @@ export interface PeerMetrics {
 export interface PeerTimes {
   /** Timeout of a connection attempt (1000). etcd adds the election timeout. */
   readonly dialTimeoutMs: number;
-  /** Close a stream after this long without incoming data (5000). */
+  /** Close a stream after this long without incoming data (5000). It also bounds a connected dial. */
   readonly readTimeoutMs: number;
   /** Close a stream that has accepted no data for this long (5000). */
   readonly writeTimeoutMs: number;

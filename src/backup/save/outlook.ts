@@ -12,7 +12,7 @@ export interface Outlook {
 }
 
 const besideParent =
-  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own.";
+  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
 const fromAnotherName =
   "This cluster was restored. If its parent has another name in this storage, a restore of that name refuses to choose until the parent stores again.";
 

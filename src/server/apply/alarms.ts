@@ -48,11 +48,11 @@ export class Alarms {
   }
 }
 
-/** The lines are those of etcd 3.5. */
+/** The texts are etcd 3.5's. Each member's alarm gets a line, also when a start replays it. */
 export function logAlarm(logger: Logger, { action, alarm, memberId }: rpcpb.AlarmRequest): void {
   if (action === rpcpb.AlarmAction.GET) return;
   logger.warn(action === rpcpb.AlarmAction.ACTIVATE ? "alarm raised" : "alarm disarmed", {
-    alarm: alarm === rpcpb.AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE",
+    alarm: Object.entries(rpcpb.AlarmType).find(([, it]) => it === alarm)?.[0] ?? alarm,
     from: memberId.toString(16),
   });
 }
