@@ -156,7 +156,7 @@ export class FakeEtcd implements EtcdAdmin {
       raftIndex: 7,
       revision: 7,
       dbSizeBytes: this.dbSizeBytes.get(token) ?? 4096,
-      errors: [],
+      alarms: [],
       ...(this.records.get(token)?.phase === "Closed" && { closed: true }),
       clientPort: { plainClients: [], authEnabled: false },
     };

@@ -58,13 +58,16 @@ test("/quoin/log tells where the durable log ends, on our own terms", async () =
     revision: 2,
     diskFreeBytes: 300,
     diskSizeBytes: 1000,
+    alarms: [],
+    memoryFull: false,
+    closed: false,
     quotaCompactedRevision: 0,
   });
   disk.sizeBytes = () => Promise.reject(new Error("EIO"));
   const unread = await (await fetch(`${served.http}/quoin/log`)).text();
   assert.match(
     unread,
-    /"revision":2,"quotaCompactedRevision":0}$/,
+    /"revision":2,"alarms"/,
     "the disk's space is left out when it cannot be read",
   );
   await member.stop();

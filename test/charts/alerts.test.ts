@@ -29,6 +29,10 @@ const condition = (type: string, status: string, reason: string): Series => ({
   [`quoin_cluster_condition{${cluster}, type="${type}", status="${status}", reason="${reason}"}`]: 1,
 });
 
+const problem = (reason: string, severity = "Error", of = "Degraded"): Series => ({
+  [`quoin_cluster_problem{${cluster}, reason="${reason}", severity="${severity}", condition="${of}"}`]: 1,
+});
+
 /** A case whose series differ in one value. */
 const byValue = <T>(minute: number, series: (value: T) => Series, bad: T, ...good: T[]): Case => ({
   minute,
@@ -69,15 +73,19 @@ const cases: Record<string, Case> = {
   ),
   QuoinClusterDegraded: {
     minute: 10,
-    bad: condition("Degraded", "True", "FinalBackupFailed"),
-    good: [condition("Degraded", "False", "AsExpected"), condition("Ready", "True", "Serving")],
+    bad: problem("FinalBackupFailed"),
+    good: [problem("MajorityInZone", "Warning", "Concentrated")],
   },
-  QuoinClusterAtRisk: byValue(
-    1,
-    (reason: string) => condition("Degraded", "True", reason),
-    "QuorumAtRisk",
-    "MemberUnhealthy",
-  ),
+  QuoinClusterAtRisk: {
+    minute: 1,
+    bad: problem("QuorumAtRisk", "Critical"),
+    good: [problem("MemberUnhealthy")],
+  },
+  QuoinWritesRefused: {
+    minute: 2,
+    bad: problem("Alarm", "Critical"),
+    good: [problem("DatabaseNearQuota", "Warning"), problem("QuorumAtRisk", "Critical")],
+  },
   QuoinMembersMissing: byValue(
     20,
     one(`quoin_cluster_healthy_members{${cluster}}`, {
@@ -89,10 +97,10 @@ const cases: Record<string, Case> = {
   ),
   QuoinVolumeSpaceLow: byValue(
     2,
-    (status: string) => condition("StorageReady", status, "SpaceLow"),
-    "False",
-    "True",
-    "Unknown",
+    (reason: string) => condition("StorageReady", "False", reason),
+    "SpaceLow",
+    "DatabaseNearQuota",
+    "Alarm",
   ),
   QuoinDefinitionOutdated: byValue(
     2,
@@ -340,7 +348,5 @@ test("the alert of a degraded cluster links to the page of its reason", { skip }
     },
   };
   const check = { eval_time: "10m", alertname: "QuoinClusterDegraded", exp_alerts: [expected] };
-  return assertPasses([
-    { ...input(condition("Degraded", "True", reason)), alert_rule_test: [check] },
-  ]);
+  return assertPasses([{ ...input(problem(reason)), alert_rule_test: [check] }]);
 });

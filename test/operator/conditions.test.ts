@@ -168,7 +168,7 @@ test("Ready waits for volumes to grow, and a paused cluster is Ready only while 
   world.edit({ paused: true });
   kill(world, 1);
   assert.equal(after(world, 0), "Available Ready");
-  assert.equal(after(world, 30), "Available Stalled");
+  assert.equal(after(world, 30), "Available Degraded Stalled");
 });
 
 test("a cluster that is adopted with a member down is Available, and gets its incident", () => {
@@ -255,7 +255,7 @@ test("the alarm CORRUPT also shows in a paused cluster, and while a change waits
   const world = serving();
   world.edit({ paused: true });
   world.corrupt = true;
-  assert.equal(after(world, 0), "Available Stalled");
+  assert.equal(after(world, 0), "Available Degraded Stalled");
   world.edit({ paused: false, version: "2.0.0" });
   assert.deepEqual(run(world), []);
   assert.equal(conditionOf(world.cluster, "Degraded")?.reason, "Alarm");

@@ -138,7 +138,7 @@ test("a cluster that does not wake opens an incident after five minutes", () => 
   after(world, off);
   world.nowMs += 299_000;
   run(world);
-  assert.equal(state(world), "Reconciling Waking");
+  assert.equal(state(world), "Reconciling NoProgress");
   world.nowMs += 1_000;
   run(world);
   assert.notEqual(world.cluster.status?.incident, undefined);

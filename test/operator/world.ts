@@ -2,6 +2,7 @@
  * A small model of Kubernetes and etcd for testing plans. `act` applies a step, and `turn` runs the
  * controllers, kubelets and members once. Time does not advance by itself.
  */
+
 import type { BackupErrorCode, JobReport } from "../../src/backup/index.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
@@ -44,6 +45,7 @@ import {
 import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { MemberQuota } from "../../src/operator/etcd/index.ts";
+import { refusalsInTexts } from "../../src/operator/etcd/member-status.ts";
 import {
   apiVersion,
   type DisruptionBudget,
@@ -542,7 +544,7 @@ export class World {
       ...(this.compactedRevision === undefined
         ? {}
         : { quotaCompactedRevision: this.compactedRevision }),
-      errors: this.corrupt ? ["memberID:1 alarm:CORRUPT"] : this.reported,
+      ...refusalsInTexts(this.corrupt ? ["memberID:1 alarm:CORRUPT"] : this.reported),
       ...(life.revision === undefined ? {} : { revision: life.revision }),
     };
     return leader === undefined ? base : { ...base, leader };

@@ -198,7 +198,7 @@ test("the operator closes a real member, and tells that from an alarm", async ()
   assert.equal(await admin.closeCluster(endpoint, "x", open.index, signal), "done");
   const { phase, id, standby, revision } = await admin.handover(endpoint, signal);
   assert.deepEqual([phase, id, standby, revision], ["Closed", "x", "", 1]);
-  const { closed, errors } = await admin.status(endpoint, signal);
-  assert.deepEqual([closed, errors], [true, []]);
+  const { closed, alarms } = await admin.status(endpoint, signal);
+  assert.deepEqual([closed, alarms], [true, []]);
   assert.equal((await admin.memberList(endpoint, signal)).members.length, 1);
 });

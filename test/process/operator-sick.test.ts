@@ -50,7 +50,7 @@ test("a member on a frozen disk has a status with its cause, also for a new logi
     const answer = await known();
     return answer.sick !== undefined && answer;
   });
-  assert.deepEqual([hung.sick?.cause, hung.errors], ["DiskHung", []]);
+  assert.deepEqual([hung.sick?.cause, hung.alarms], ["DiskHung", []]);
   const endpoints = members.slice(1).map(({ endpoint }) => endpoint);
   using others = new Client({ endpoints, user: root });
   // This is more than the member can apply ahead of its disk.
@@ -60,9 +60,9 @@ test("a member on a frozen disk has a status with its cause, also for a new logi
       const answer = await ask();
       return answer.sick?.out === true && answer;
     });
-    const { learner, errors } = status;
+    const { learner, alarms } = status;
     assert.deepEqual(
-      [status.sick?.cause, status.memberId, learner, errors],
+      [status.sick?.cause, status.memberId, learner, alarms],
       ["DiskHung", memberId, false, []],
     );
   }

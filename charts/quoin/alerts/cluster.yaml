@@ -16,7 +16,7 @@
     - alert: QuoinClusterDegraded
       # The reason is also the name of the page: QuorumAtRisk is in quorum-at-risk.md.
       expr: |-
-        max by (namespace, name, reason) (quoin_cluster_condition{type="Degraded", status="True"}) == 1
+        max by (namespace, name, reason) (quoin_cluster_problem{condition="Degraded"}) == 1
           unless on (namespace, name) quoin_cluster_hibernated == 1
       for: 10m
       labels: {severity: warning}
@@ -26,7 +26,7 @@
         runbook: '{{ reReplaceAll "([a-z])([A-Z])" "$1-$2" $labels.reason | toLower }}.md'
     - alert: QuoinClusterAtRisk
       expr: |-
-        max by (namespace, name, reason) (quoin_cluster_condition{type="Degraded", status="True", reason=~"QuorumAtRisk|TooManyLostVolumes|HashMismatch"}) == 1
+        max by (namespace, name, reason) (quoin_cluster_problem{reason=~"QuorumAtRisk|TooManyLostVolumes|HashMismatch"}) == 1
           unless on (namespace, name) quoin_cluster_hibernated == 1
       for: 1m
       labels: {severity: critical}
@@ -34,6 +34,16 @@
         summary: EtcdCluster {{ $labels.namespace }}/{{ $labels.name }} still serves but needs attention now ({{ $labels.reason }}).
         description: kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} shows the details.
         runbook: '{{ reReplaceAll "([a-z])([A-Z])" "$1-$2" $labels.reason | toLower }}.md'
+    - alert: QuoinWritesRefused
+      # A cluster that compacts for its quota may clear NOSPACE by itself after a minute.
+      expr: |-
+        max by (namespace, name) (quoin_cluster_problem{reason=~"Alarm|DatabaseNearQuota", severity="Critical"}) == 1
+      for: 2m
+      labels: {severity: critical}
+      annotations:
+        summary: EtcdCluster {{ $labels.namespace }}/{{ $labels.name }} refuses writes, because of an alarm or a full quota.
+        description: kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} shows the cause and what to do.
+        runbook: alarm.md
     - alert: QuoinMembersMissing
       expr: |-
         max by (namespace, name) (quoin_cluster_healthy_members) < max by (namespace, name) (quoin_cluster_wanted_members)
@@ -47,7 +57,7 @@
         runbook: member-unhealthy.md
     - alert: QuoinVolumeSpaceLow
       expr: |-
-        max by (namespace, name) (quoin_cluster_condition{type="StorageReady", status="False"}) == 1
+        max by (namespace, name) (quoin_cluster_condition{type="StorageReady", status="False", reason=~"VolumeFull|SpaceLow"}) == 1
           unless on (namespace, name) quoin_cluster_hibernated == 1
       for: 2m
       labels: {severity: critical}

@@ -1,6 +1,7 @@
 /** The pages of the client port and of --listen-metrics-urls. */
 import { hexId, noMember } from "../../core/types.ts";
 import type { Logger } from "../../ports/index.ts";
+import { rpcpb } from "../../proto/index.ts";
 import type { Member } from "../../server/index.ts";
 import { versionJson } from "../../server/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
@@ -66,6 +67,11 @@ async function logJson({ member, plainClients }: PagesOptions): Promise<string> 
     dialledBy: member.transport.dialledBy?.().map(hexId),
     snapshotCopy: member.snapshotCopy,
     sick: member.health.sickness,
+    alarms: (["NOSPACE", "CORRUPT"] as const).filter((it) =>
+      member.state.alarms.has(rpcpb.AlarmType[it]),
+    ),
+    memoryFull: member.memory.isFull(),
+    closed: member.isClosed,
     quotaCompactedRevision: member.quotaCompactor.compactedRevision,
     // The operator switches TLS only on members that report this.
     ...(plainClients && {

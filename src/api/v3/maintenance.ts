@@ -72,7 +72,7 @@ const statusMethod = (ctx: ApiContext): Method =>
     { access: "user", onLearner: () => true },
   );
 
-/** It has no figures, because the operator copies it to a condition and would write each change. */
+/** It has no figures, because an older operator copies it to a condition and would write each change. */
 const memoryIsFull =
   "keys and leases have filled their memory: compact, delete keys or raise the memory limit";
 

@@ -21,6 +21,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
+  isDegrading,
   isFinal,
   isSameButArchive,
   type KubeObject,
@@ -418,7 +419,7 @@ export class ClusterController implements KindController<EtcdCluster> {
         note: message,
       });
     }
-    for (const problem of [decided.problem, decided.warning]) {
+    for (const problem of [...(decided.problems ?? []).filter(isDegrading), decided.warning]) {
       if (problem === undefined) continue;
       const note = problem.message;
       logger.debug("problem", { reason: problem.reason, detail: note });

@@ -1,6 +1,7 @@
 /** Cluster metrics, derived from each cluster's status. */
 import { Gauge, type Registry } from "prom-client";
 import {
+  conditionFor,
   definitionName,
   type EtcdCluster,
   type EtcdClusterStatus,
@@ -10,7 +11,7 @@ import {
 } from "../types/index.ts";
 
 type Cluster = "namespace" | "name";
-type ConditionLabel = Cluster | "type" | "status" | "reason";
+type Series = readonly [gauge: Gauge, labels: Record<string, string>];
 
 export class ClusterMetrics {
   readonly #available: Gauge<Cluster>;
@@ -25,9 +26,10 @@ export class ClusterMetrics {
   readonly #standbyReplayed: Gauge<Cluster>;
   readonly #standbyProven: Gauge<Cluster>;
   readonly #outdated: Gauge<Cluster | "definition">;
-  readonly #condition: Gauge<ConditionLabel>;
-  /** The label sets under which each cluster's conditions are shown. */
-  readonly #shown = new Map<string, Record<ConditionLabel, string>[]>();
+  readonly #condition: Gauge;
+  readonly #problem: Gauge;
+  /** The series of each cluster's conditions and problems. */
+  readonly #shown = new Map<string, Series[]>();
 
   constructor(registry: Registry) {
     const registers = [registry];
@@ -63,7 +65,13 @@ export class ClusterMetrics {
       labelNames: [...labelNames, "definition"],
       registers,
     });
-    this.#condition = new Gauge<ConditionLabel>({
+    this.#problem = new Gauge({
+      name: "quoin_cluster_problem",
+      help: "1 for each entry of status.problems, with the condition that its reason belongs to.",
+      labelNames: [...labelNames, "reason", "severity", "condition"],
+      registers,
+    });
+    this.#condition = new Gauge({
       name: "quoin_cluster_condition",
       help: "1 for the current status and reason of each condition.",
       labelNames: [...labelNames, "type", "status", "reason"],
@@ -99,15 +107,28 @@ export class ClusterMetrics {
     setIfKnown(this.#standbyLag, lagSeconds);
     setIfKnown(this.#standbyReplayed, Date.parse(replayedTime) / 1000);
     setIfKnown(this.#standbyProven, Date.parse(provenTime) / 1000);
-    this.#removeConditions(namespace, name);
-    const shown = conditions.map(({ type, status: is, reason }) => ({
-      namespace,
-      name,
-      type,
-      status: is,
-      reason,
-    }));
-    for (const labels of shown) this.#condition.set(labels, 1);
+    this.#removeShown(namespace, name);
+    const shown = [
+      ...conditions.map(
+        ({ type, status: is, reason }): Series => [
+          this.#condition,
+          { namespace, name, type, status: is, reason },
+        ],
+      ),
+      ...(status.problems ?? []).map(
+        (it): Series => [
+          this.#problem,
+          {
+            namespace,
+            name,
+            reason: it.reason,
+            severity: it.severity,
+            condition: conditionFor(it),
+          },
+        ],
+      ),
+    ];
+    for (const [gauge, labels] of shown) gauge.set(labels, 1);
     this.#shown.set(`${namespace}/${name}`, shown);
   }
 
@@ -134,12 +155,12 @@ export class ClusterMetrics {
       gauge.remove({ namespace, name });
     }
     this.#outdated.remove({ namespace, name, definition: definitionName });
-    this.#removeConditions(namespace, name);
+    this.#removeShown(namespace, name);
   }
 
-  #removeConditions(namespace: string, name: string): void {
+  #removeShown(namespace: string, name: string): void {
     const key = `${namespace}/${name}`;
-    for (const labels of this.#shown.get(key) ?? []) this.#condition.remove(labels);
+    for (const [gauge, labels] of this.#shown.get(key) ?? []) gauge.remove(labels);
     this.#shown.delete(key);
   }
 }

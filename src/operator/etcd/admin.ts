@@ -53,9 +53,10 @@ export interface EtcdStatus {
   readonly dbUsedBytes?: number;
   /** The ids of the peers that have a stream open to this member. Older members do not report it. */
   readonly dialledBy?: readonly string[];
-  /** Alarms and other errors that the member reports. */
-  readonly errors: readonly string[];
-  /** A handover has closed the cluster, so the member is not ready. That is not among the `errors`. */
+  readonly alarms: readonly ("NOSPACE" | "CORRUPT")[];
+  /** Keys and leases have filled the member's memory, which is one cause of NOSPACE. */
+  readonly memoryFull?: boolean;
+  /** A handover has closed the cluster, so the member is not ready. */
   readonly closed?: boolean;
   readonly log?: MemberLogPosition;
   readonly disk?: MemberDiskSpace;

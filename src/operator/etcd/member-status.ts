@@ -5,10 +5,29 @@ import type { EtcdStatus } from "./admin.ts";
 
 type Page = Record<string, unknown> | undefined;
 
-const isClosedText = (text: string): boolean => text.includes("closed for a handover");
+type Refusals = Pick<EtcdStatus, "alarms" | "closed" | "memoryFull">;
 
-/** The page says more about this, and it is no alarm. */
-const isSickText = (text: string): boolean => text.includes("has stepped aside");
+const alarmNames = ["NOSPACE", "CORRUPT"] as const;
+
+/** etcd and members before 0.11 say only in the errors of Status why they refuse writes. */
+export function refusalsInTexts(errors: readonly string[]): Refusals {
+  const says = (words: string): boolean => errors.some((text) => text.includes(words));
+  return {
+    alarms: alarmNames.filter((name) => says(`alarm:${name}`)),
+    closed: says("closed for a handover"),
+    memoryFull: says("filled their memory"),
+  };
+}
+
+function refusalsOf(body: Page): Partial<Refusals> {
+  const { alarms, closed, memoryFull } = body ?? {};
+  if (!Array.isArray(alarms)) return {};
+  return {
+    alarms: alarmNames.filter((name) => alarms.includes(name)),
+    closed: closed === true,
+    memoryFull: memoryFull === true,
+  };
+}
 
 export function answeredStatus(
   answer: Awaited<ReturnType<Client["maintenance"]["status"]>>,
@@ -24,8 +43,7 @@ export function answeredStatus(
     ...(answer.header ? { revision: answer.header.revision } : {}),
     dbSizeBytes: answer.dbSize,
     dbUsedBytes: answer.dbSizeInUse,
-    errors: answer.errors.filter((text) => !isClosedText(text) && !isSickText(text)),
-    ...(answer.errors.some(isClosedText) && { closed: true }),
+    ...refusalsInTexts(answer.errors),
   };
 }
 
@@ -39,7 +57,7 @@ export function pageStatus(body: Page, learner: boolean): EtcdStatus {
   return {
     ...{ clusterId: clusterID, memberId: memberID, learner, version: "" },
     ...(typeof leader === "string" ? { leader } : {}),
-    ...{ raftTerm: log.term, raftIndex: log.lastLogIndex, revision: log.revision, errors: [] },
+    ...{ raftTerm: log.term, raftIndex: log.lastLogIndex, revision: log.revision, alarms: [] },
   };
 }
 
@@ -62,6 +80,7 @@ export function pageFacts(body: Page): Partial<EtcdStatus> {
     ...numbersOf(body, ["quotaCompactedRevision"]),
     ...clientPortOf(body),
     ...sicknessOf(body),
+    ...refusalsOf(body),
   };
 }
 

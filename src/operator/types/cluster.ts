@@ -25,6 +25,7 @@ import type {
 } from "./life.ts";
 import type { PodExtras, Probes } from "./pod.ts";
 import type { ManagedQuota, PrefixQuota } from "./prefix-quotas.ts";
+import type { ClusterProblem } from "./problems.ts";
 import type { WorkProgress } from "./progress.ts";
 import type {
   BootstrapRestore,
@@ -333,6 +334,8 @@ export interface EtcdClusterStatus {
   readonly progress?: WorkProgress;
   /** When the message of condition Progressing last changed (RFC 3339). Absent unless it should. */
   readonly waitingSince?: string;
+  /** The worst first. Absent if there is none. */
+  readonly problems?: readonly ClusterProblem[];
   readonly incident?: Incident;
   readonly auth?: AuthStatus;
   /** Has every rule that the operator may have set, before it is set. Removed ones come last, the newest first. */

@@ -13,6 +13,7 @@ export * from "./import.ts";
 export * from "./life.ts";
 export * from "./pod.ts";
 export * from "./prefix-quotas.ts";
+export * from "./problems.ts";
 export * from "./progress.ts";
 export * from "./reasons.ts";
 export * from "./resources.ts";

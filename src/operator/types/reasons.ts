@@ -3,6 +3,13 @@
  * table. See src/operator/DESIGN.md#reasons.
  */
 
+/**
+ * From the worst. Critical: writes fail, or data is at risk. Error: the cluster is not as specified.
+ * Warning: it serves as specified, so it stays Ready.
+ */
+export const severities = ["Critical", "Error", "Warning"] as const;
+export type Severity = (typeof severities)[number];
+
 export interface ReasonRow {
   /**
    * The conditions that can have the reason. `Ready` also stands for `Reconciling` and `Stalled`,
@@ -11,6 +18,8 @@ export interface ReasonRow {
   readonly on: readonly string[];
   /** A page in docs/runbooks, without `.md`. */
   readonly runbook?: string;
+  /** In a cluster's status.problems. The default is Error. */
+  readonly severity?: Severity;
 }
 
 const ready = ["Ready"] as const;
@@ -44,7 +53,7 @@ export const reasons = {
     Importing: { on: outage },
     Standby: { on: outage },
     Waking: { on: outage },
-    QuorumLost: { on: ["Available", ...stop], runbook: "quorum-lost" },
+    QuorumLost: { on: ["Available", ...stop], runbook: "quorum-lost", severity: "Critical" },
 
     Adopting: { on: work },
     ApplyingObjects: { on: work },
@@ -108,8 +117,8 @@ export const reasons = {
     VolumesFound: { on: stop, runbook: "volumes-found" },
 
     AuthBlocked: { on: problem, runbook: "auth-blocked" },
-    CertificateExpires: { on: problem, runbook: "certificate-expires" },
-    HashMismatch: { on: problem, runbook: "hash-mismatch" },
+    CertificateExpires: { on: problem, runbook: "certificate-expires", severity: "Warning" },
+    HashMismatch: { on: problem, runbook: "hash-mismatch", severity: "Critical" },
     MemberBehind: { on: problem, runbook: "member-behind" },
     MemberEvicted: { on: problem, runbook: "member-evicted" },
     MemberLost: { on: problem, runbook: "member-lost" },
@@ -117,38 +126,42 @@ export const reasons = {
     MemberSick: { on: problem, runbook: "member-sick" },
     MemberStuck: { on: problem, runbook: "member-stuck" },
     MemberUnhealthy: { on: problem, runbook: "member-unhealthy" },
-    MemoryNotGranted: { on: problem, runbook: "memory-not-granted" },
+    MemoryNotGranted: { on: problem, runbook: "memory-not-granted", severity: "Warning" },
     NodeUnreachable: { on: problem, runbook: "node-unreachable" },
     NoProgress: { on: problem, runbook: "no-progress" },
-    OutOfMemory: { on: problem, runbook: "out-of-memory" },
+    OutOfMemory: { on: problem, runbook: "out-of-memory", severity: "Warning" },
     PodRefused: { on: problem, runbook: "pod-refused" },
-    QuorumAtRisk: { on: problem, runbook: "quorum-at-risk" },
+    QuorumAtRisk: { on: problem, runbook: "quorum-at-risk", severity: "Critical" },
     QuotasNotApplied: { on: problem, runbook: "quotas-not-applied" },
     RecoveryStuck: { on: problem, runbook: "recovery-stuck" },
     RestoreFailed: { on: problem, runbook: "restore-failed" },
     SeedJobStuck: { on: problem, runbook: "seed-job-stuck" },
     ServiceRefused: { on: problem, runbook: "service-refused" },
-    SharedIdentity: { on: problem, runbook: "shared-identity" },
+    SharedIdentity: { on: problem, runbook: "shared-identity", severity: "Warning" },
     SizeRefused: { on: problem, runbook: "size-refused" },
     StandbyFailing: { on: problem, runbook: "standby-failing" },
     StepFailed: { on: problem, runbook: "step-failed" },
-    TooManyLostVolumes: { on: problem, runbook: "too-many-lost-volumes" },
-    UnknownMember: { on: problem, runbook: "unknown-member" },
+    TooManyLostVolumes: { on: problem, runbook: "too-many-lost-volumes", severity: "Critical" },
+    UnknownMember: { on: problem, runbook: "unknown-member", severity: "Warning" },
     VolumeMissing: { on: problem, runbook: "volume-missing" },
     VolumeUnbound: { on: problem, runbook: "volume-unbound" },
 
-    SuccessorFound: { on: ["Superseded"], runbook: "superseded" },
+    SuccessorFound: { on: ["Superseded"], runbook: "superseded", severity: "Warning" },
 
-    MajorityInZone: { on: ["Concentrated"], runbook: "concentrated" },
-    MajorityOnNode: { on: ["Concentrated"], runbook: "concentrated" },
+    MajorityInZone: { on: ["Concentrated"], runbook: "concentrated", severity: "Warning" },
+    MajorityOnNode: { on: ["Concentrated"], runbook: "concentrated", severity: "Warning" },
 
-    Alarm: { on: [...storage, ...stop], runbook: "alarm" },
-    DatabaseNearQuota: { on: [...storage, ...problem], runbook: "database-near-quota" },
+    Alarm: { on: [...storage, ...stop], runbook: "alarm", severity: "Critical" },
+    DatabaseNearQuota: {
+      on: [...storage, ...problem],
+      runbook: "database-near-quota",
+      severity: "Warning",
+    },
     EnoughSpace: { on: storage },
     QuotaExceedsVolume: { on: storage, runbook: "space-low" },
-    SpaceLow: { on: storage, runbook: "space-low" },
+    SpaceLow: { on: storage, runbook: "space-low", severity: "Warning" },
     SpaceNotReported: { on: storage, runbook: "space-low" },
-    VolumeFull: { on: storage, runbook: "space-low" },
+    VolumeFull: { on: storage, runbook: "space-low", severity: "Critical" },
 
     AccessDenied: { on: [...auth, ...stop], runbook: "access-denied" },
     UserSecretInvalid: { on: [...auth, ...stop], runbook: "user-secret-invalid" },

@@ -73,7 +73,7 @@ test("an idle cluster and its schedule cost no request, and an alarm is still no
   });
   mock.mockImplementation(async (endpoint) => ({
     ...(await answer(endpoint)),
-    errors: ["NOSPACE"],
+    alarms: ["NOSPACE"],
   }));
   await until(
     "the alarm",

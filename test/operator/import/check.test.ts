@@ -22,7 +22,7 @@ const survey = { reservedKeys: 0, hasV2Keys: false, isCertificateOptional: false
 const refusals: [RegExp, Harm][] = [
   [/upgrade to etcd 3.5, or .* Snapshot: .* 3.4.37/, set({ oldStatus: { version: "3.4.37" } })],
   [/downgrade to etcd 3.7/, set({ oldStatus: { version: "3.10.0" } })],
-  [/alarm disarm: .*NOSPACE/, set({ oldStatus: { errors: ["memberID:1 alarm:NOSPACE "] } })],
+  [/alarm disarm: .*NOSPACE/, set({ oldStatus: { alarms: ["NOSPACE"] } })],
   [/raise spec.storage.size from 1Gi/, set({ oldStatus: { dbSizeBytes: 2 ** 30 } })],
   [/quotaBackendBytes .* 191 MiB/, set({ oldStatus: { dbUsedBytes: 2e8 } })],
   [

@@ -153,7 +153,7 @@ export class MixedWorld extends World {
     const { clusterId } = this.present;
     const { endpoints = [] } = this.cluster.spec.bootstrap?.import ?? {};
     const answer = ({ id }: ListedMember): EtcdStatus => ({
-      ...{ clusterId, memberId: id, learner: false, version: "3.5.25", errors: [] },
+      ...{ clusterId, memberId: id, learner: false, version: "3.5.25", alarms: [] },
       ...{ raftTerm: 2, raftIndex: 10, revision: 7, dbSizeBytes: 8192, dbUsedBytes: 4096 },
       ...(this.leader && this.hasQuorum() ? { leader: this.leader } : {}),
       ...this.oldStatus,

@@ -83,11 +83,11 @@ test("a member whose image is too old for its data is not lost", () => {
     members: [member],
   } = formed().observe();
   const { probe: _, pod, ...rest } = member!;
-  const cause = (message: string): string | undefined =>
+  const cause = (code: number): string | undefined =>
     lossOf(cluster, {
       ...rest,
-      pod: { ...pod!, ready: false, exit: { code: 78, message, running: false } },
+      pod: { ...pod!, ready: false, exit: { code, message: "", running: false } },
     })?.cause;
-  assert.equal(cause("/data: another cluster's"), "DataForeign");
-  assert.equal(cause("/data: Use a newer Quoin: the database has format 4"), undefined);
+  assert.equal(cause(78), "DataForeign");
+  assert.equal(cause(1), undefined);
 });

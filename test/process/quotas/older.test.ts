@@ -63,7 +63,8 @@ test("the first quota waits for the upgrade, counts old keys, and closes the way
 
   await m2.stop();
   m2.start({ program: old });
-  assert.notEqual(await m2.ended(), 0);
+  // With a code for lost data, the operator would replace the member.
+  assert.equal(await m2.ended(), 1);
   assert.match(m2.logTail(), /newer Quoin.*format 4/);
 
   // As after a power loss: the log has the quota, and the engine does not.

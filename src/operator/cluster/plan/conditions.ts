@@ -8,40 +8,30 @@ import {
   type ConditionType,
   conditionOf,
   type EtcdCluster,
+  type EtcdClusterStatus,
+  endsReady,
   hasReason,
   holdsNow,
   isHandedOver,
   isImporting,
-  isMixed,
   nextCondition,
   type Problem,
   type Reason,
   type ReasonOn,
+  ranked,
   type Summary,
   summaryConditions,
 } from "../../types/index.ts";
 import { deletesVolumes, quantityBytes, storageSize } from "../objects/index.ts";
 import { switchingAuth } from "./access.ts";
-import {
-  type Facts,
-  hadQuorum,
-  hasCorruptAlarm,
-  isBriefSilence,
-  isHealthy,
-  msSince,
-  staysDown,
-} from "./facts.ts";
+import { availability } from "./availability.ts";
+import { type Facts, hadQuorum, isBriefSilence, msSince } from "./facts.ts";
 import { superseded } from "./handover/demotion.ts";
-import { closedOutage } from "./handover/report.ts";
 import { movedHint } from "./import/snapshot.ts";
-import { hibernationOutage } from "./members/hibernation.ts";
 import { misfits, toleratedHint } from "./members/other-storage.ts";
 import { concentration, leaderZoneHint } from "./members/zones.ts";
-import { noProgress } from "./no-progress.ts";
 import { isUnderWay } from "./recovery/phases.ts";
-import { standbyStatus } from "./recovery/standby.ts";
 import { storageCondition, volumeSize } from "./storage.ts";
-import { lacksCertificate } from "./tls/certificates.ts";
 import { publishedHint } from "./tls/publish.ts";
 import type { Plan, StatusInput } from "./types.ts";
 import { isStale } from "./update/rollout.ts";
@@ -49,10 +39,14 @@ import { isStale } from "./update/rollout.ts";
 /** Work that has had a problem for this long is Stalled. A Deployment's progress deadline is the same. */
 const progressMsMax = 600_000;
 
-export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput): Condition[] {
-  const { plan, now } = input;
-  const found = input.failure ?? lastFailure(f, plan) ?? plan.problem;
-  const problem = found ?? hiddenProblem(f, plan) ?? noProgress(f, plan);
+/** The plan's problems with the failure of its step, and the conditions that follow from them. */
+export function problemsAndConditions(
+  f: Facts,
+  bootstrapped: boolean,
+  { plan, now, failure = lastFailure(f, plan) }: StatusInput,
+): Pick<EtcdClusterStatus, "problems" | "conditions"> {
+  const problems = ranked([failure, ...(plan.problems ?? [])]);
+  const problem = failure ?? plan.problem;
   const make = <Type extends ConditionType>(
     type: Type,
     value: boolean,
@@ -65,8 +59,9 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
   const { silentSince = now } = f.context;
   const isLostNow = available.reason === "QuorumLost" && hadQuorum(f);
   const successor = superseded(f);
+  const blocking = problems.some(endsReady) ? problem : undefined;
   const crowded = concentration(f);
-  return [
+  const conditions: Condition[] = [
     {
       ...make("Available", available.value, available, silentSince),
       // A closed cluster has been unavailable for longer.
@@ -75,10 +70,11 @@ export function conditions(f: Facts, bootstrapped: boolean, input: StatusInput):
     make("Progressing", plan.busy, plan),
     make("Degraded", problem !== undefined, problem ?? fine),
     nextCondition(f.cluster, { type: "StorageReady", ...storageCondition(f) }, now),
-    ...summaryConditions(f.cluster, summary(f, plan, found, available.value), now),
+    ...summaryConditions(f.cluster, summary(f, plan, blocking, available.value), now),
     ...(successor ? [make("Superseded", true, successor)] : []),
     ...(crowded ? [make("Concentrated", true, crowded)] : []),
   ];
+  return { conditions, ...(problems.length > 0 && { problems }) };
 }
 
 /** A step's failure stays in status while the same step is tried again. */
@@ -89,16 +85,7 @@ function lastFailure(f: Facts, plan: Plan): Problem | undefined {
   return { reason: "StepFailed", message: last.message };
 }
 
-/** A restart or an election hides other problems. The last one is kept until the members can be judged again. */
-function hiddenProblem(f: Facts, plan: Plan): Problem | undefined {
-  const last = conditionOf(f.cluster, "Degraded");
-  const isWaiting = isBriefSilence(f) || plan.reason === "WaitingForMembers";
-  if (!isWaiting || last?.status !== "True") return undefined;
-  const { reason, message } = last;
-  const isOver = reason === "AsExpected" || reason === "QuorumLost" || reason === "NoProgress";
-  return isOver ? undefined : { reason, message };
-}
-
+/** `problem` is one that ends Ready. */
 function summary(
   f: Facts,
   plan: Plan,
@@ -113,14 +100,11 @@ function summary(
     (plan.reason === "Closed" && isHandedOver(f.cluster));
   if (isResting && !plan.busy && problem === undefined)
     return { state: "Ready", reason: plan.reason, message: plan.message };
-  if (isAvailable && isReady(f, plan, problem)) {
+  if (isAvailable && problem === undefined && isReady(f, plan)) {
     return { state: "Ready", reason: "Serving", message: "the cluster serves as specified" };
   }
-  const hidden = problem === undefined ? hiddenProblem(f, plan) : undefined;
-  const { reason, message } = problem ?? hidden ?? plan;
-  if (hidden !== undefined && holdsNow(f.cluster, "Stalled"))
-    return { state: "Stalled", reason, message };
-  if (plan.reason === "Stable" && isGrowing(f) && !isBlocking(problem)) {
+  const { reason, message } = problem ?? plan;
+  if (plan.reason === "Stable" && isGrowing(f) && problem === undefined) {
     return {
       state: "Reconciling",
       reason: "GrowingVolumes",
@@ -130,36 +114,23 @@ function summary(
   // A Secret or a backup that was applied together with the cluster may still come.
   const lacksInput = reason === "CertificateUnusable" || reason === "RestoreSourceMissing";
   const isStopped = !plan.busy && !lacksInput;
-  const isStalled = isStopped || (problem !== undefined && isOverdue(f));
+  const isInterlude = isBriefSilence(f) || plan.reason === "WaitingForMembers";
+  const stays = isInterlude && holdsNow(f.cluster, "Stalled");
+  // Slow work may still end by itself.
+  const isStuck = problem !== undefined && reason !== "NoProgress" && (stays || isOverdue(f));
+  const isStalled = isStopped || isStuck;
   return { state: isStalled ? "Stalled" : "Reconciling", reason, message };
 }
 
-function isReady(f: Facts, plan: Plan, problem: Problem | undefined): boolean {
+function isReady(f: Facts, plan: Plan): boolean {
   if (isImporting(f.cluster)) return false;
   if (isBriefSilence(f)) return wasReady(f);
-  if (!hasSpecifiedMembers(f) || isGrowing(f) || hasCorruptAlarm(f)) return false;
-  if (plan.reason === "Stable") return !isBlocking(problem);
-  if (plan.reason === "Paused") {
-    return f.voters.every((m) => (isHealthy(m) ? m.probe?.errors.length === 0 : !staysDown(f, m)));
-  }
+  if (!hasSpecifiedMembers(f) || isGrowing(f)) return false;
+  if (hasReason(plan, "Stable", "Paused")) return true;
   if (!plan.busy || plan.reason === switchingAuth) return false;
   // The work is only a restart, or a step that changes no member, such as a renewal.
-  return wasReady(f) && (problem === undefined || problem.reason === "OutOfMemory");
+  return wasReady(f);
 }
-
-/**
- * Problems that make a stable cluster not Ready. An alarm rejects writes, and a failed step leaves
- * part of the spec undone.
- */
-const isBlocking = (problem: Problem | undefined): boolean =>
-  hasReason(
-    problem,
-    "Alarm",
-    "StepFailed",
-    "ServiceRefused",
-    "HandoverBlocked",
-    "QuotasNotApplied",
-  );
 
 /** Members restart for a larger quota when the volumes have grown. */
 const isGrowing = (f: Facts): boolean =>
@@ -204,47 +175,4 @@ function degradedHint(f: Facts): string {
     leaderZoneHint(f),
   ];
   return ["nothing is wrong", ...hints.filter((hint) => hint !== undefined)].join("; ");
-}
-
-function availability(
-  f: Facts,
-  bootstrapped: boolean,
-): Problem<Reason<"cluster", "Available">> & { value: boolean } {
-  const { replicas } = f.cluster.spec;
-  const ready = `${f.healthyVoters} of ${replicas} members healthy`;
-  if (standbyStatus(f) !== undefined) {
-    return {
-      value: false,
-      reason: "Standby",
-      message: "a standby serves no client until it is promoted",
-    };
-  }
-  if (isMixed(f.cluster) && f.observed.live !== undefined) {
-    const message = `${f.voters.length} new and ${f.voterCount - f.voters.length} old members vote`;
-    return { value: true, reason: "Importing", message };
-  }
-  if (!bootstrapped && !isMixed(f.cluster))
-    return { value: false, reason: "Bootstrapping", message: ready };
-  const outage = hibernationOutage(f) ?? closedOutage(f);
-  if (outage !== undefined) return { value: false, ...outage };
-  const before = conditionOf(f.cluster, "Available");
-  if (lacksCertificate(f) && before !== undefined) {
-    const message = "last known state: the operator has no certificate to connect to the members";
-    return { value: before.status === "True", reason: before.reason, message };
-  }
-  if (f.observed.denied !== undefined) {
-    const message = "a quorum answers, but the operator may not read the members' status";
-    return { value: true, reason: "QuorumHealthy", message };
-  }
-  if (isBriefSilence(f)) {
-    return {
-      value: true,
-      reason: "QuorumHealthy",
-      message: "waiting for an election or a restart",
-    };
-  }
-  if (f.observed.live === undefined) {
-    return { value: false, reason: "QuorumLost", message: "no linearizable answer from a member" };
-  }
-  return { value: true, reason: "QuorumHealthy", message: ready };
 }

@@ -183,7 +183,7 @@ export const silence = ({ probeError }: ObservedMember): string =>
 
 /** Under this alarm every member fails its readiness probe, so none counts as healthy. */
 export const hasCorruptAlarm = (f: Facts): boolean =>
-  f.voters.some((m) => m.probe?.errors.some((error) => error.includes("CORRUPT")));
+  f.voters.some((m) => m.probe?.alarms.includes("CORRUPT"));
 
 /**
  * Whether the container does not run, or the member does not answer while the others have a quorum.

@@ -13,6 +13,7 @@ import {
   type Notice,
   nextCondition,
   optionsOf,
+  ranked,
   summaryConditions,
 } from "../../types/index.ts";
 import { buildLastBackup, finalBackupFinalizer, finalBackupName } from "../objects/index.ts";
@@ -179,8 +180,9 @@ function hold(
     (old) => changed.find(({ type }) => type === old.type) ?? old,
   );
   const observedGeneration = cluster.metadata.generation ?? 0;
+  const problems = ranked(isFailed ? [{ reason: "FinalBackupFailed", message }] : []);
   return {
-    status: { ...cluster.status, observedGeneration, finalBackup, conditions },
+    status: { ...cluster.status, observedGeneration, finalBackup, conditions, problems },
     news: { type: isFailed ? "Warning" : "Normal", reason, message },
   };
 }

@@ -92,8 +92,6 @@ function dataLoss(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
   const exit = m.pod?.exit;
   if (exit === undefined || m.probe !== undefined || m.pod?.ready === true) return undefined;
   if (exit.running && cluster.status?.replacing?.member !== m.name) return undefined;
-  // An image that is too old calls the data foreign. A new member of that image would fail too.
-  if (exit.message.includes("Use a newer Quoin")) return undefined;
   const detail = exit.message === "" ? "" : `: ${exit.message}`;
   const known = byExitCode[exit.code];
   if (known !== undefined) {

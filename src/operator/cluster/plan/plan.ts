@@ -3,22 +3,12 @@
  * result ends the reconcile. See src/operator/cluster/DESIGN.md#stages.
  */
 
-import { hasFormed, hasReason, isMixed, type Problem } from "../../types/index.ts";
+import { hasFormed, isMixed } from "../../types/index.ts";
 import type { Observed } from "../observe/types.ts";
-import { accessProblem, awaitAuth, refused } from "./access.ts";
+import { awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
 import { baseObjects, conflicts } from "./base.ts";
-import { withCause } from "./causes.ts";
-import {
-  type Facts,
-  gatherFacts,
-  hasCorruptAlarm,
-  isHealthy,
-  silence,
-  staysDown,
-  stopPlan,
-  waitPlan,
-} from "./facts.ts";
+import { type Facts, gatherFacts, isHealthy, stopPlan, waitPlan } from "./facts.ts";
 import { handover, keepClosed } from "./handover/close.ts";
 import { demotion } from "./handover/demotion.ts";
 import { handoverWait } from "./handover/report.ts";
@@ -40,36 +30,34 @@ import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bo
 import { cleanUp } from "./members/clean-up.ts";
 import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
 import { abandonJoin, join, learner } from "./members/join.ts";
-import { sizeProblem } from "./members/other-storage.ts";
-import { lossProblem, replace } from "./members/replace.ts";
+import { replace } from "./members/replace.ts";
 import { retire } from "./members/retire.ts";
 import { ownVolumes, scaleDown, scaleUp } from "./members/scale.ts";
-import { sickProblem } from "./members/sick.ts";
 import { returnLeader } from "./members/zones.ts";
-import { quotaProblem } from "./quota.ts";
+import { corruptProblem, withProblems } from "./problems.ts";
 import {
   bootstrapFilled,
   bootstrapSource,
   bootstrapTransition,
   bootstrapValidated,
 } from "./recovery/bootstrap-restore.ts";
-import { lostQuorum, quorumIncident, recovery, withQuorumProblem } from "./recovery/recovery.ts";
+import { lostQuorum, quorumIncident, recovery } from "./recovery/recovery.ts";
 import { prepareSeed } from "./recovery/seed-access.ts";
 import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
-import { labelForAliases, latchAddresses, serviceProblem, surplusServices } from "./services.ts";
+import { labelForAliases, latchAddresses, surplusServices } from "./services.ts";
 import { followData } from "./sizes/ceiling.ts";
-import { lowerMemory, memoryProblem, raiseMemory, templateMemory } from "./sizes/memory.ts";
+import { lowerMemory, raiseMemory, templateMemory } from "./sizes/memory.ts";
 import { quotasProblem, refuseRollback, setQuotas } from "./sizes/prefix-quotas.ts";
 import { specProblems } from "./spec.ts";
-import { growQuota, growthRefusal, growVolumes, quotaWarning } from "./storage.ts";
-import { certificateProblem, certificates } from "./tls/certificates.ts";
+import { growQuota, growVolumes, quotaWarning } from "./storage.ts";
+import { certificates } from "./tls/certificates.ts";
 import { switchTls, undoTlsSwitch } from "./tls/switch.ts";
 import { endUpgrade } from "./tls/upgrade.ts";
-import type { Plan, PlanContext, Stop } from "./types.ts";
+import type { Plan, PlanContext } from "./types.ts";
 import { requestedLeaderChange, requestedRestart } from "./update/member-requests.ts";
 import { heldTemplate } from "./update/rollout.ts";
 import { editedSets, missingSets, retemplateBroken, update } from "./update/template.ts";
-import { heldChange, windowProblem } from "./update/update-gate.ts";
+import { heldChange } from "./update/update-gate.ts";
 
 type Stage = (f: Facts) => Plan | undefined;
 
@@ -179,23 +167,8 @@ export function plan(observed: Observed, context: PlanContext): Plan {
   const warning = unapplied ?? quotaWarning(facts) ?? overrideWarning(facts);
   return {
     ...(warning ? { warning } : {}),
-    ...withCause(facts, withProblem(facts, decide(facts))),
+    ...withProblems(facts, decide(facts)),
   };
-}
-
-function withProblem(facts: Facts, decided: Plan): Plan {
-  const { observed } = facts;
-  if ((observed.denied ?? observed.next?.denied ?? observed.seedDenied) !== undefined) {
-    const problem = decided.problem ?? accessProblem(facts);
-    return { ...decided, ...(problem ? { problem } : {}) };
-  }
-  if (observed.live === undefined) return withQuorumProblem(facts, decided);
-  if (decided.reason === "Paused") return decided;
-  // A lost or sick member or the alarm CORRUPT replaces the less specific "not healthy".
-  const sick = hasReason(decided.problem, "MemberStuck") ? undefined : sickProblem(facts);
-  const problem = lossProblem(facts) ?? corruptProblem(facts) ?? sick;
-  const vague = !decided.problem || hasReason(decided.problem, "MemberUnhealthy", "MemberStuck");
-  return problem !== undefined && vague ? { ...decided, problem } : decided;
 }
 
 function decide(facts: Facts): Plan {
@@ -261,11 +234,7 @@ function steady(f: Facts): Plan {
   const unhealthy = f.voters.filter((m) => !isHealthy(m));
   if (unhealthy.length > 0) {
     const list = unhealthy.map((m) => m.name).join(", ");
-    const errors = unhealthy.flatMap((m) => (m.probeError ? `; ${m.name}${silence(m)}` : []));
-    const message = `${unhealthy.length} of ${count} members not healthy: ${list}${errors.join("")}`;
-    const wait = waitPlan("WaitingForMembers", `waiting for ${list} to become healthy`, 3_000);
-    const isNews = unhealthy.some((m) => staysDown(f, m));
-    return isNews ? { ...wait, problem: { reason: "MemberUnhealthy", message } } : wait;
+    return waitPlan("WaitingForMembers", `waiting for ${list} to become healthy`, 3_000);
   }
   const gated = f.voters.filter((m) => m.pod?.gated).map((m) => m.name);
   if (gated.length > 0) {
@@ -275,47 +244,8 @@ function steady(f: Facts): Plan {
   const message = `all ${count} members run as specified`;
   const held = heldTemplate(f);
   const waiting = heldHibernation(f) ?? handoverWait(f) ?? (held ? undefined : heldChange(f));
-  const problem =
-    strangerProblem(f) ??
-    certificateProblem(f) ??
-    accessProblem(f) ??
-    alarmProblem(f) ??
-    held ??
-    serviceProblem(f) ??
-    growthProblem(f) ??
-    quotasProblem(f) ??
-    sizeProblem(f) ??
-    quotaProblem(f) ??
-    memoryProblem(f) ??
-    windowProblem(f);
   // No watch reports an election.
   const requeueMs = f.cluster.spec.preferredLeaderZone === undefined ? 15_000 : 5_000;
   const stable: Plan = { reason: "Stable", message, busy: false, ...held, requeueMs };
-  return { ...stable, ...awaitAuth(f), ...waiting, ...(problem ? { problem } : {}) };
-}
-
-function strangerProblem(f: Facts): Problem | undefined {
-  const [stranger] = f.strangers;
-  if (stranger === undefined) return undefined;
-  const message = `member ${stranger.id} (${stranger.peerUrl}) is not run by this operator`;
-  return { reason: "UnknownMember", message };
-}
-
-function growthProblem(f: Facts): Problem | undefined {
-  const message = growthRefusal(f);
-  return message === undefined ? undefined : { reason: "StepFailed", message };
-}
-
-function alarmProblem(f: Facts): Problem | undefined {
-  const alarms = f.voters.flatMap((m) => m.probe?.errors.map((e) => `${m.name}: ${e}`) ?? []);
-  if (alarms.length === 0) return undefined;
-  const quota = quotaProblem(f);
-  return quota?.reason === "Alarm" ? quota : { reason: "Alarm", message: alarms.join("; ") };
-}
-
-function corruptProblem(f: Facts): Stop | undefined {
-  if (!hasCorruptAlarm(f)) return undefined;
-  const message =
-    "the alarm CORRUPT is raised, so writes fail and no member is ready: find the damaged member with etcdctl endpoint hashkv, and remove it before you clear the alarm";
-  return { reason: "Alarm", message };
+  return { ...stable, ...awaitAuth(f), ...waiting };
 }

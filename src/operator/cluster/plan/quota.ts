@@ -1,8 +1,8 @@
 /** Reports how much of the quota the data takes, and what to do before and after it is full. */
 
 import { binarySize } from "../../../lib/sizes.ts";
-import type { Problem, QuotaStatus } from "../../types/index.ts";
-import { compactsForQuota, quotaBytes } from "../objects/index.ts";
+import type { EtcdCluster, Problem, QuotaStatus } from "../../types/index.ts";
+import { compactsForQuota, quotaBytes, serverQuotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
 export const warnedShare = 0.8;
@@ -19,6 +19,8 @@ export const usedBytes = (f: Facts): number =>
         (probe ?? f.status.members?.find((m) => m.name === name))?.dbSizeBytes ?? 0,
     ),
   );
+
+export const isOverQuota = (f: Facts): boolean => usedBytes(f) >= quotaBytes(f.cluster);
 
 /** For status.quota. It keeps its figures unless they are due, leap, or pass the warned share. */
 export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | undefined {
@@ -40,11 +42,12 @@ export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | unde
 
 /** The messages contain no changing numbers, since each change would cause a status write. */
 export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> | undefined {
-  const errors = f.members.flatMap((m) => m.probe?.errors ?? []);
   const quota = `the quota of ${binarySize(quotaBytes(f.cluster))}`;
   const isNear = usedBytes(f) >= warnedShare * quotaBytes(f.cluster);
-  if (errors.some((error) => error.includes("alarm:NOSPACE"))) {
-    const cause = errors.find((error) => error.includes("filled their memory"));
+  if (f.members.some((m) => m.probe?.alarms.includes("NOSPACE"))) {
+    const cause = f.members.some((m) => m.probe?.memoryFull)
+      ? "keys and leases have filled their memory: compact, delete keys or raise the memory limit"
+      : undefined;
     const isFull = usedBytes(f) >= fullShare * quotaBytes(f.cluster);
     const state = isNear
       ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}: ${advice(f)}`
@@ -52,14 +55,23 @@ export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> |
     const message = `puts are refused (alarm:NOSPACE); ${cause ?? state}. Clear the alarm with etcdctl alarm disarm once there is room`;
     return { reason: "Alarm", message };
   }
-  const message = `the data takes over 80 % of ${quota}, and puts are refused at 100 %: ${advice(f)}`;
+  const message = isOverQuota(f)
+    ? `the data exceeds ${quota}, so puts are refused: ${advice(f)}`
+    : `the data takes over 80 % of ${quota}, and puts are refused at 100 %: ${advice(f)}`;
   return isNear ? { reason: "DatabaseNearQuota", message } : undefined;
+}
+
+/** Larger volumes raise only a default quota that is below its maximum. */
+function quotaField(cluster: EtcdCluster): string {
+  const quota = quotaBytes(cluster);
+  const follows = quota === cluster.status?.defaultQuotaBytes && quota < serverQuotaBytes;
+  return follows ? "spec.storage.size" : "spec.etcdOptions.quotaBackendBytes";
 }
 
 function advice({ cluster, voters }: Facts): string {
   const raise = cluster.spec.storage.maxSize
     ? "raise spec.storage.maxSize if the volumes have reached it"
-    : "raise the quota";
+    : `raise the quota by ${quotaField(cluster)}`;
   if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
     return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version`;
   if (compactsForQuota(cluster))

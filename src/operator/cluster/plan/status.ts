@@ -20,7 +20,7 @@ import {
 } from "../objects/index.ts";
 import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
-import { conditions } from "./conditions.ts";
+import { problemsAndConditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
 import { handoverStatus } from "./handover/report.ts";
 import { importStatus } from "./import/phases.ts";
@@ -64,6 +64,7 @@ export function buildStatus(
     awaitingApproval: _awaited,
     plainClients: _plain,
     services: _services,
+    problems: _problems,
     progress: _progress,
     waitingSince: _waiting,
     standby: _standby,
@@ -108,7 +109,7 @@ export function buildStatus(
     ...tlsStatus(f),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",
-    conditions: conditions(f, bootstrapped, input),
+    ...problemsAndConditions(f, bootstrapped, input),
   };
 }
 

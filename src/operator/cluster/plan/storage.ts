@@ -119,16 +119,18 @@ export function quotaWarning(f: Facts): Problem<"QuotaExceedsVolume"> | undefine
 type StorageState = Problem<Reason<"cluster", "StorageReady">>;
 
 /** The messages contain no changing numbers, since each change would cause a status write. */
-export function storageCondition(f: Facts): Pick<Condition, "status"> & StorageState {
+export function spaceProblem(f: Facts): StorageState | undefined {
   const full = fullVolumes(f);
-  if (full !== undefined) return { status: "False", reason: "VolumeFull", message: full };
+  if (full !== undefined) return { reason: "VolumeFull", message: full };
   const low = f.members.filter((m) => (freeShare(f, m) ?? 1) < freeShareMin);
-  if (low.length > 0) {
-    const message = `less than a tenth of the volume is free for ${names(low)}: ${advice(f)}`;
-    return { status: "False", reason: "SpaceLow", message };
-  }
-  const quota = quotaProblem(f);
-  if (quota !== undefined) return { status: "False", ...quota };
+  if (low.length === 0) return undefined;
+  const message = `less than a tenth of the volume is free for ${names(low)}: ${advice(f)}`;
+  return { reason: "SpaceLow", message };
+}
+
+export function storageCondition(f: Facts): Pick<Condition, "status"> & StorageState {
+  const problem = spaceProblem(f) ?? quotaProblem(f);
+  if (problem !== undefined) return { status: "False", ...problem };
   const isKnown = f.members.some((m) => freeShare(f, m) !== undefined);
   const usual: StorageState = isKnown
     ? { reason: "EnoughSpace", message: "no member reports less than a tenth of its volume free" }

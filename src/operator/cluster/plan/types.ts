@@ -3,6 +3,7 @@
 import type { WantedAccess } from "../../../backup/index.ts";
 import type { MemberQuota } from "../../etcd/index.ts";
 import type {
+  ClusterProblem,
   EtcdClusterStatus,
   ImportAction,
   KubeObject,
@@ -236,7 +237,10 @@ export interface Plan {
   readonly reason: PlanReason;
   readonly message: string;
   readonly busy: boolean;
+  /** From a stage: what keeps it from going on. From `plan`: what condition Degraded shows. */
   readonly problem?: Problem;
+  /** Only `plan` sets it. */
+  readonly problems?: readonly ClusterProblem[];
   readonly progress?: WorkProgress | undefined;
   /** What an import waits for the user to do. */
   readonly action?: ImportAction;

@@ -114,9 +114,9 @@ function peerUrls(_: Facts, __: BootstrapImport, { old }: ObservedImport): strin
 }
 
 export function alarms(f: Facts): string | undefined {
-  const errors = answersOf(f).flatMap((it) => it.errors.filter((text) => text.includes("alarm:")));
-  if (errors.length === 0) return undefined;
-  return `remove the cause of the alarm, then run etcdctl alarm disarm: the old cluster reports ${[...new Set(errors)].sort().join("; ")}`;
+  const raised = new Set(answersOf(f).flatMap((it) => it.alarms));
+  if (raised.size === 0) return undefined;
+  return `remove the cause of the alarm, then run etcdctl alarm disarm: the old cluster reports ${[...raised].sort().join(" and ")}`;
 }
 
 function keys(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | undefined {

@@ -4,7 +4,7 @@
  * src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import { conditionOf, type Incident, type Transition } from "../../../types/index.ts";
+import type { Incident, Problem, Transition } from "../../../types/index.ts";
 import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
 import { deleteStep, type Facts, isBriefSilence, isHealthy, stepPlan, waitPlan } from "../facts.ts";
@@ -46,16 +46,13 @@ export function lostQuorum(f: Facts): Plan | undefined {
   return isBriefSilence(f) ? wait : { ...wait, problem: { reason: "QuorumLost", message } };
 }
 
-/** Keeps reporting a lost quorum during any step, until a quorum answers. */
-export function withQuorumProblem(f: Facts, plan: Plan): Plan {
-  const { incident, transition } = f.status;
-  const wasLost = conditionOf(f.cluster, "Degraded")?.reason === "QuorumLost";
-  if ((incident === undefined && !wasLost) || plan.problem !== undefined) return plan;
+export function quorumProblem(f: Facts): Problem {
+  const { transition } = f.status;
   const isRecovery = transition?.kind === "Recovery" && isBeforeSwitch(f, transition);
   const message = isRecovery
     ? `Recovering from incident ${transition.request}: ${transition.message}${alternatives(f, transition)}`
     : quorumMessage(f);
-  return { ...plan, problem: { reason: "QuorumLost", message } };
+  return { reason: "QuorumLost", message };
 }
 
 /** What to do if the survivor does not come up. */

@@ -1,0 +1,186 @@
+/** Lists all that is wrong with a cluster, whatever its next step is. See src/operator/cluster/DESIGN.md#problems. */
+
+import {
+  type ClusterProblem,
+  conditionOf,
+  endsReady,
+  type Finding,
+  hasReason,
+  isDegrading,
+  isHibernatedOrWaking,
+  isMixed,
+  type Problem,
+  ranked,
+} from "../../types/index.ts";
+import { accessProblem } from "./access.ts";
+import { availability } from "./availability.ts";
+import {
+  type Facts,
+  hasCorruptAlarm,
+  hasQuorum,
+  isBriefSilence,
+  isHealthy,
+  msSince,
+  silence,
+  staysDown,
+} from "./facts.ts";
+import { superseded } from "./handover/demotion.ts";
+import { handoverProblem } from "./handover/report.ts";
+import { behindProblem } from "./members/behind.ts";
+import { sizeProblem } from "./members/other-storage.ts";
+import { lossProblem } from "./members/replace.ts";
+import { sickProblem } from "./members/sick.ts";
+import { concentration } from "./members/zones.ts";
+import { noProgress } from "./no-progress.ts";
+import { isOverQuota, quotaProblem } from "./quota.ts";
+import { quorumProblem } from "./recovery/recovery.ts";
+import { serviceProblem } from "./services.ts";
+import { memoryProblem } from "./sizes/memory.ts";
+import { quotasProblem } from "./sizes/prefix-quotas.ts";
+import { fullVolumes, growthRefusal, spaceProblem } from "./storage.ts";
+import { certificateProblem } from "./tls/certificates.ts";
+import type { Plan, Stop } from "./types.ts";
+import { heldTemplate } from "./update/rollout.ts";
+import { windowProblem } from "./update/update-gate.ts";
+
+/** A check reads the plan only to leave out what the present work is about to mend. */
+type Check = (f: Facts, plan: Plan) => Finding | undefined;
+
+/** For a reason that stops the plan in other cases, and only warns in this one. */
+const asWarning = (found: Finding | undefined): Finding | undefined =>
+  found && { ...found, severity: "Warning" };
+
+/** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
+const causeChecks: readonly Check[] = [
+  (f) => f.observed.podTrouble,
+  oomKill,
+  behindProblem,
+  handoverProblem,
+];
+
+/** These need a formed cluster and its member list. */
+const servingChecks: readonly Check[] = [
+  strangerProblem,
+  (f, plan) => (plan.reason === "Certificates" ? undefined : asWarning(certificateProblem(f))),
+  heldTemplate,
+  serviceProblem,
+  growthProblem,
+  (f, plan) => (plan.busy || isMixed(f.cluster) ? undefined : quotasProblem(f)),
+  sizeProblem,
+  quotaFinding,
+  memoryProblem,
+  (f) => asWarning(windowProblem(f)),
+];
+
+const otherChecks: readonly Check[] = [accessFinding, spaceProblem, superseded, concentration];
+
+/** Adds the list to the stages' plan. Its `problem` becomes the one that condition Degraded shows. */
+export function withProblems(f: Facts, decided: Plan): Plan {
+  const { problem: ofStage, ...plan } = decided;
+  const run = (checks: readonly Check[]): Finding[] => checks.flatMap((it) => it(f, plan) ?? []);
+  const isServing = f.observed.live !== undefined && f.status.clusterID !== undefined;
+  const ofMembers = f.observed.live === undefined ? [] : diagnoses(f, ofStage);
+  const isExplained = ofMembers.length > 0 && hasReason(ofStage, "MemberUnhealthy", "MemberStuck");
+  const obstacle = isExplained ? undefined : ofStage;
+  const causes = run(causeChecks);
+  const found = ranked([
+    obstacle,
+    lacksQuorum(f, plan) ? quorumProblem(f) : undefined,
+    ...ofMembers,
+    isServing && ofMembers.length === 0 ? unhealthyProblem(f) : undefined,
+    ...causes,
+    ...(isServing ? run(servingChecks) : []),
+    ...run(otherChecks),
+  ]);
+  const isUnexplained = !found.some(endsReady);
+  const problems = ranked([
+    ...found,
+    ...undecided(f, plan, isUnexplained),
+    isUnexplained ? noProgress(f, plan) : undefined,
+  ]);
+  const shown = obstacle ?? problems.find(isDegrading);
+  return { ...plan, problems, ...(shown && { problem: withCause(shown, causes[0]) }) };
+}
+
+/** The cause comes first, because the message may end with a command to copy. */
+function withCause({ reason, message }: Problem, cause: Finding | undefined): Problem {
+  const isOther = cause !== undefined && cause.reason !== reason;
+  return { reason, message: isOther ? `${cause.message}; ${message}` : message };
+}
+
+/** An election hides every fact, and a restart those of its member. Their problems stay until they can be judged again. */
+function undecided(f: Facts, plan: Plan, isUnexplained: boolean): ClusterProblem[] {
+  const last = (f.status.problems ?? []).filter((it) => !hasReason(it, "QuorumLost", "NoProgress"));
+  if (isBriefSilence(f)) return last;
+  const isRestarting = plan.reason === "WaitingForMembers" && !f.voters.every(isHealthy);
+  return isRestarting && isUnexplained ? last.filter(endsReady) : [];
+}
+
+/** Work such as a restore stops the members on purpose, so it reports only a loss that is known. */
+function lacksQuorum(f: Facts, plan: Plan): boolean {
+  if (hasQuorum(f)) return false;
+  if (f.status.incident || conditionOf(f.cluster, "Degraded")?.reason === "QuorumLost") return true;
+  return !plan.busy && availability(f, f.status.bootstrapped === true).reason === "QuorumLost";
+}
+
+/** What says more about a member than "not healthy". */
+function diagnoses(f: Facts, ofStage: Problem | undefined): Finding[] {
+  const sick = hasReason(ofStage, "MemberStuck") ? undefined : sickProblem(f);
+  const allServe = f.members.every(isHealthy) && f.voterCount >= f.cluster.spec.replicas;
+  const held = f.cluster.spec.paused === true ? "spec.paused holds every repair: " : "";
+  const toRepair = [lossProblem(f), sick]
+    .map((it) => it && { ...it, message: held + it.message })
+    .map((it) => (allServe && hasReason(it, "MemberLost", "MemberSick") ? asWarning(it) : it));
+  return [corruptProblem(f), ...toRepair].flatMap((it) => it ?? []);
+}
+
+export function corruptProblem(f: Facts): Stop | undefined {
+  if (!hasCorruptAlarm(f)) return undefined;
+  const message =
+    "the alarm CORRUPT is raised, so writes fail and no member is ready: find the damaged member with etcdctl endpoint hashkv, and remove it before you clear the alarm";
+  return { reason: "Alarm", message };
+}
+
+function unhealthyProblem(f: Facts): Problem | undefined {
+  const unhealthy = f.voters.filter((m) => !isHealthy(m));
+  // No restart mends a full volume.
+  const lasts = unhealthy.some((m) => staysDown(f, m)) || fullVolumes(f) !== undefined;
+  if (!lasts || unhealthy.length === 0 || isHibernatedOrWaking(f.cluster)) return undefined;
+  const list = unhealthy.map((m) => m.name).join(", ");
+  const errors = unhealthy.flatMap((m) => (m.probeError ? `; ${m.name}${silence(m)}` : []));
+  const message = `${unhealthy.length} of ${f.voters.length} members not healthy: ${list}${errors.join("")}`;
+  return { reason: "MemberUnhealthy", message };
+}
+
+/** A member restarts within seconds of an OOM kill. Status shows it long enough for an alert. */
+const oomShownMs = 900_000;
+
+function oomKill(f: Facts): Problem | undefined {
+  const m = f.members.find(({ pod }) => msSince(f, pod?.oomKilledAt) < oomShownMs);
+  if (m === undefined) return undefined;
+  const message = `${m.name} was OOMKilled at ${m.pod?.oomKilledAt}: raise the memory in spec.resources`;
+  return { reason: "OutOfMemory", message };
+}
+
+function strangerProblem(f: Facts): Problem | undefined {
+  const [stranger] = f.strangers;
+  if (stranger === undefined || isMixed(f.cluster)) return undefined;
+  const message = `member ${stranger.id} (${stranger.peerUrl}) is not run by this operator`;
+  return { reason: "UnknownMember", message };
+}
+
+function growthProblem(f: Facts): Problem | undefined {
+  const message = growthRefusal(f);
+  return message === undefined ? undefined : { reason: "StepFailed", message };
+}
+
+/** Above the quota puts fail already. Only the first of them raises the alarm. */
+function quotaFinding(f: Facts): Finding | undefined {
+  const found = quotaProblem(f);
+  return found && isOverQuota(f) ? { ...found, severity: "Critical" } : found;
+}
+
+function accessFinding(f: Facts): Finding | undefined {
+  const found = accessProblem(f);
+  return hasReason(found, "UserSecretInvalid") ? asWarning(found) : found;
+}

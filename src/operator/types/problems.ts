@@ -1,0 +1,43 @@
+/** The entries of a cluster's status.problems. */
+import type { Problem, ProblemReason } from "./conditions.ts";
+import { type Reason, type ReasonRow, reasons, type Severity, severities } from "./reasons.ts";
+
+type ListedReason =
+  | ProblemReason
+  | Reason<"cluster", "StorageReady">
+  | Reason<"cluster", "Superseded">
+  | Reason<"cluster", "Concentrated">;
+
+/** Without a severity, a problem has that of its reason. */
+export interface Finding extends Problem<ListedReason> {
+  readonly severity?: Severity;
+}
+
+export type ClusterProblem = Required<Finding>;
+
+/** A stored problem may have a reason of another release. */
+const rowOf = ({ reason }: Finding): ReasonRow =>
+  Object.hasOwn(reasons.cluster, reason) ? reasons.cluster[reason] : { on: ["Degraded"] };
+
+/** The condition that shows this problem, unless it shows another. */
+export function conditionFor(problem: Finding): string {
+  const { on } = rowOf(problem);
+  return on.includes("Degraded") ? "Degraded" : on.join();
+}
+
+export const isDegrading = (it: ClusterProblem): it is ClusterProblem & Problem =>
+  conditionFor(it) === "Degraded";
+
+export const endsReady = ({ severity }: ClusterProblem): boolean => severity !== "Warning";
+
+/** The worst first, and otherwise in the given order. Each reason is listed once, which bounds the list. */
+export function ranked(findings: readonly (Finding | undefined)[]): ClusterProblem[] {
+  return findings
+    .flatMap((it) => it ?? [])
+    .map((it) => {
+      const { reason, message, severity = rowOf(it).severity ?? "Error" } = it;
+      return { reason, severity, message };
+    })
+    .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+    .filter((it, at, all) => all.findIndex(({ reason }) => reason === it.reason) === at);
+}
