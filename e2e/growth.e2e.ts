@@ -59,14 +59,14 @@ async function growTo(dataMiB: number): Promise<void> {
   }
 }
 
-const granted = (memory: string): Promise<unknown> =>
+const granted = (memory: string, members = 3): Promise<unknown> =>
   until(
     `the nodes to grant ${memory}`,
     async () => {
       const containers = (await cluster.pods()).map((pod) => pod.status?.containerStatuses?.[0]);
       return (
         containers.filter((it) => it?.ready && it.resources?.requests?.["memory"] === memory)
-          .length === 3
+          .length === members
       );
     },
     180,
@@ -124,6 +124,9 @@ test(
 test(
   "a member whose request fits no node starts with the first one",
   on(cluster, async (t) => {
+    // With a quorum, each member would wait five minutes for an autoscaler.
+    await cluster.patch({ replicas: 1 });
+    await cluster.settled(1);
     // Stands for nodes that have filled up since the request was granted.
     await cluster.patch({ paused: true });
     await cluster.isPaused();
@@ -136,12 +139,11 @@ test(
       storage: { maxSize: null },
       etcdOptions: { quotaBackendBytes: 2 ** 40 },
     });
-    await cluster.settled(3);
-    await granted("1Gi");
+    await granted("256Mi", 1);
     assert.match(
       await cluster.kubectl("get", "events"),
       /request\b.* 1048576Mi.*Insufficient memory/,
     );
-    t.diagnostic(`all members had restarted after ${secondsSince(startMs)}`);
+    t.diagnostic(`the member had restarted after ${secondsSince(startMs)}`);
   }),
 );

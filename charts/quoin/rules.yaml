@@ -59,6 +59,9 @@
 - apiGroups: [""]
   resources: [pods/resize] # without this right, members restart for a larger memory request
   verbs: [patch]
+- apiGroups: [""]
+  resources: [resourcequotas, limitranges] # without this right, the operator cannot tell beforehand whether more memory fits
+  verbs: [list]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

@@ -7,6 +7,7 @@ import { plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
 import { harm, votersOf } from "./losses.ts";
 import { playRestore, requestNamed } from "./restores.ts";
+import { after } from "./retire/rig.ts";
 import { defaultImage, reconcile, run } from "./story.ts";
 import { Refused, World } from "./world.ts";
 
@@ -301,7 +302,8 @@ test("plan() keeps memory, volumes and quota ahead of the data, and every member
   const ends = new Set<string>();
   for (let seed = 1; seed <= 60; seed++) {
     const world = growth(seed, 400);
-    run(world, [], 1200);
+    // Each restart may wait for an autoscaler.
+    while (after(world, 300).length > 0);
     const { status } = world.cluster;
     const told = `seed ${seed}: ${JSON.stringify(status?.conditions)}`;
     assert.equal(conditionOf(world.cluster, "Ready")?.status, "True", told);

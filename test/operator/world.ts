@@ -28,6 +28,7 @@ import {
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
 import { digestSecrets } from "../../src/operator/cluster/observe/secrets.ts";
 import type {
+  Expansion,
   ListedMember,
   Observed,
   ObservedIncarnation,
@@ -38,10 +39,7 @@ import type {
   Probe,
   RestoreRequest,
 } from "../../src/operator/cluster/observe/types.ts";
-import {
-  neededMemoryMiB,
-  requestsLess,
-} from "../../src/operator/cluster/observe/workloads/memory.ts";
+import { resizeTargets } from "../../src/operator/cluster/observe/workloads/memory.ts";
 import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { MemberQuota } from "../../src/operator/etcd/index.ts";
@@ -62,7 +60,7 @@ import {
 } from "../../src/operator/types/index.ts";
 import { Issuer } from "./issuers.ts";
 
-interface VolumeState {
+export interface VolumeState {
   uid: string;
   /** Its claim's name stays when it is given to another member. */
   claim: string;
@@ -73,6 +71,7 @@ interface VolumeState {
   peerScheme?: string;
   size: string;
   capacity?: string;
+  expansion?: Expansion | undefined;
   namedSize?: string | undefined;
   namedClass?: string | undefined;
   storageClass?: string | undefined;
@@ -99,7 +98,8 @@ interface VolumeState {
   lost?: string;
 }
 
-interface SetState {
+export interface SetState {
+  labels?: Record<string, string> | undefined;
   quotaBytes?: number | undefined;
   memoryMiB?: number | undefined;
   uid: string;
@@ -108,7 +108,8 @@ interface SetState {
   template?: V1PodSpec | undefined;
 }
 
-interface PodState {
+export interface PodState {
+  createdAt?: string;
   memory?: PodMemory | undefined;
   uid: string;
   digest: string;
@@ -353,8 +354,7 @@ export class World {
     const kept = [...this.volumes.values()].filter((v) => v.detached && v.lost);
     const sickVolumes = kept.filter((v) => v.lost === causeSick).length;
     const present = this.#observeLife((member) => this.tokenOf(member) !== next, clusterToken);
-    const neededMiB = neededMemoryMiB({ cluster: this.cluster, ...present }) ?? 0;
-    const short = present.members.filter((m) => requestsLess(m, neededMiB));
+    const resized = resizeTargets({ cluster: this.cluster, ...present });
     return {
       cluster: this.cluster,
       nodes: this.nodes,
@@ -365,7 +365,7 @@ export class World {
       ...(this.budget ? { budget: this.budget } : {}),
       ...this.#observeTls(),
       ...present,
-      resizes: new Map(short.map(({ name }) => [name, { kind: this.resize }])),
+      resizes: new Map(resized.map(([name]) => [name, { kind: this.resize }])),
       ...(next === undefined
         ? {}
         : { next: this.#observeLife((member) => this.tokenOf(member) === next, next) }),
@@ -590,7 +590,7 @@ export class World {
         return;
       case "resizePod": {
         const pod = [...this.pods.values()].find((it) => it.uid === step.uid);
-        if (pod?.memory && pod.memory.askedMiB < step.requestMiB)
+        if (pod?.memory?.askedMiB === step.fromMiB)
           pod.memory = { ...pod.memory, askedMiB: step.requestMiB };
         return;
       }
@@ -731,6 +731,7 @@ export class World {
         digest,
         joinOrder,
         template,
+        labels: (object as StatefulSet).spec?.template.metadata?.labels,
         memoryMiB,
         quotaBytes: quotaInArgs(template?.containers[0]?.args),
       });
@@ -827,10 +828,10 @@ export class World {
       if (job.state !== "running" || volume === undefined || this.pods.has(member)) continue;
       job.state = volume.detachedFromNodes === true ? "failed" : "complete";
     }
-    for (const [name, set] of this.sets) if (!this.pods.has(name)) this.#makePod(name, set);
+    for (const [name, set] of this.sets) if (!this.pods.has(name)) this.makePod(name, set);
     for (const [name, pod] of this.pods) {
-      this.#grantMemory(pod);
-      if (!pod.running && pod.unreachable === undefined) this.#start(name, pod);
+      if (this.place(name, pod) && !pod.running && pod.unreachable === undefined)
+        this.#start(name, pod);
     }
     this.#elect();
   }
@@ -853,24 +854,26 @@ export class World {
     return true;
   }
 
-  /** The part of the scheduler for a new pod, and of the kubelet for a running one. */
-  #grantMemory(pod: PodState): void {
-    if (pod.memory === undefined || pod.memory.askedMiB === pod.memory.grantedMiB) return;
+  /** The part of the scheduler for a new pod, and of the kubelet for a running one. False keeps the pod from starting. */
+  protected place(_member: string, pod: PodState): boolean {
+    if (pod.memory === undefined || pod.memory.askedMiB === pod.memory.grantedMiB) return true;
     const { templateMiB, askedMiB, grantedMiB } = pod.memory;
     const refusal = grantedMiB > 0 ? { pending: "Deferred" } : { unplaced: "Insufficient memory" };
     pod.memory =
       askedMiB > this.nodeMemoryMiB
         ? { ...pod.memory, ...refusal }
         : { templateMiB, askedMiB, grantedMiB: askedMiB };
+    return true;
   }
 
-  #makePod(name: string, set: SetState): void {
+  protected makePod(name: string, set: SetState): void {
     const { memoryMiB } = set;
     this.pods.set(name, {
       memory: memoryMiB
         ? { templateMiB: memoryMiB, askedMiB: memoryMiB, grantedMiB: 0 }
         : undefined,
       uid: this.next("pod"),
+      createdAt: this.now,
       digest: set.digest,
       template: set.template,
       running: false,

@@ -100,6 +100,7 @@ export const reasons = {
     CertificateUnusable: { on: stop, runbook: "certificate-unusable" },
     ClusterIDMismatch: { on: stop, runbook: "cluster-idmismatch" },
     FinalBackupFailed: { on: stop, runbook: "final-backup-failed" },
+    GrowthStuck: { on: problem, runbook: "growth-stuck", severity: "Warning" },
     HandoverBlocked: { on: stop, runbook: "handover-blocked" },
     HibernationBlocked: { on: stop, runbook: "hibernation-blocked" },
     ImportBlocked: { on: stop, runbook: "import-blocked" },

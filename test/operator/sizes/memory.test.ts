@@ -83,7 +83,9 @@ test("a restart that finds no room is taken back, and reaches no other member", 
   const world = formed({ storage });
   world.resize = "unsupported";
   world.nodeMemoryMiB = 512;
-  assert.equal(new Set(fill(world, 300).filter((it) => it.includes("delete Pod"))).size, 1);
+  const steps = [...fill(world, 300), ...after(world, 300)];
+  assert.equal(templates(world), "256Mi,256Mi,256Mi");
+  assert.equal(new Set(steps.filter((it) => it.includes("delete Pod"))).size, 1);
   assert.equal(granted(world), "256,256,256");
   assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*Insufficient memory/);
   assert.deepEqual(fill(world, 600), []);
@@ -122,7 +124,8 @@ for (const [event, happen] of Object.entries(newPods)) {
     fill(world, 300);
     world.nodeMemoryMiB = 300;
     happen(world);
-    run(world, [], 600);
+    after(world, 300);
+    after(world, 300);
     assert.equal(granted(world), "256,256,256");
     assert.match(told(world, "Degraded"), /^True MemoryNotGranted/);
   });

@@ -93,7 +93,7 @@ export async function act(
     }
     case "resizePod": {
       const pod = await orUndefined(c.api.get<Pod>(resources.pods, namespace, step.name, signal));
-      const isDue = pod?.metadata.uid === step.uid && askedMiB(pod) < step.requestMiB;
+      const isDue = pod?.metadata.uid === step.uid && askedMiB(pod) === step.fromMiB;
       if (isDue) await resizePod(c.api, pod, step.requestMiB, signal);
       return "done";
     }

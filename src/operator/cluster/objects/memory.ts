@@ -40,17 +40,24 @@ export function wantedMemoryMiB(cluster: EtcdCluster, dataBytes: number): number
   return Math.max(present, Math.min(needed, fullMemoryMiB(cluster)));
 }
 
-/**
- * The spec's resources, or the default. The limit follows the quota, because a member derives its budgets
- * from it when it starts. `requestMiB` counts only where the request follows the data.
- */
+/** The default limit, if it applies. It follows the quota, because a member derives its budgets from it when it starts. */
+export function memoryLimitMiB(
+  cluster: EtcdCluster,
+  quota = quotaBytes(cluster),
+): number | undefined {
+  const isDefault =
+    cluster.spec.resources === undefined && cluster.status?.podDefaults !== undefined;
+  return isDefault ? 1024 + Math.ceil((2 * quota) / 2 ** 20) : undefined;
+}
+
+/** The spec's resources, or the default. `requestMiB` counts only where the request follows the data. */
 export function memberResources(
   cluster: EtcdCluster,
   requestMiB: number,
 ): V1ResourceRequirements | undefined {
   const { spec, status } = cluster;
   if (spec.resources !== undefined || status?.podDefaults === undefined) return spec.resources;
-  const limitMiB = 1024 + Math.ceil((2 * quotaBytes(cluster)) / 2 ** 20);
+  const limitMiB = memoryLimitMiB(cluster);
   const fixedMiB = status.podDefaults < 2 ? 512 : fullMemoryMiB(cluster);
   const memory = `${status.memoryRequestMiB === undefined ? fixedMiB : requestMiB}Mi`;
   return { requests: { cpu: "100m", memory }, limits: { memory: `${limitMiB}Mi` } };

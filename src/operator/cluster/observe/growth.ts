@@ -1,9 +1,30 @@
-/** Tests by a dry run whether volumes can grow, so that a refused step never blocks the plan. */
+/** Reads how volumes grow. A dry run tests whether they can, so that a refused step never blocks the plan. */
 
 import { KubeError } from "../../runtime/index.ts";
 import { type EtcdCluster, resources, type Volume } from "../../types/index.ts";
 import { quantityBytes, storageSize } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
+import type { Expansion } from "./types.ts";
+
+/** A claim can have several of these conditions. The first tells the most. */
+const expansionTypes = [
+  "NodeResizeError",
+  "ControllerResizeError",
+  "FileSystemResizePending",
+  "Resizing",
+];
+
+export function expansionOf(status: Volume["status"]): Expansion | undefined {
+  const holding = status?.conditions?.filter((it) => it.status === "True") ?? [];
+  const [found] = expansionTypes.flatMap((type) => holding.filter((it) => it.type === type));
+  if (found === undefined) return undefined;
+  const { type, message, lastTransitionTime = "" } = found;
+  return {
+    message: message ? `${type}: ${message.slice(0, 500)}` : type,
+    since: String(lastTransitionTime),
+    awaitsMount: type === "FileSystemResizePending",
+  };
+}
 
 /** The API server's refusals, by the name of the claim. Only volumes that are too small are tried. */
 export async function observeGrowth(

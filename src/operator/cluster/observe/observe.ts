@@ -62,6 +62,7 @@ import { readJobProgress } from "./workloads/job-progress.ts";
 import { observeResizes } from "./workloads/memory.ts";
 import { withMountWarnings } from "./workloads/mounts.ts";
 import { digestVolume, isMemberPod, memberOf, peerTlsOf } from "./workloads/reduce.ts";
+import { observeRoom } from "./workloads/room.ts";
 
 interface ComparingContext extends ObserveContext {
   /** Outlives the reconcile. Without it no hashes are compared. */
@@ -150,6 +151,7 @@ export async function observe(
       takesVolumes,
       growthRefusals,
       resizes: await observeResizes({ ...known, import: imported }, objects.pods, c),
+      room: await observeRoom({ ...known, import: imported }, c),
       podTrouble: await findPodTrouble({ ...objects, volumes: inUse }, c.clock.wallMs(), c),
       foreignVolumes: foreignVolumes(incarnations.foreign),
       ...keptVolumes,

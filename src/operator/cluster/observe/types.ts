@@ -26,6 +26,7 @@ import type { Resolution } from "./recovery/source.ts";
 import type { ObservedStandby } from "./recovery/standby.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
+import type { Room } from "./workloads/room.ts";
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */
@@ -45,6 +46,7 @@ export interface ObservedVolume {
   readonly size: string;
   /** What the storage has provided; absent until the claim is bound. */
   readonly capacity?: string | undefined;
+  readonly expansion?: Expansion | undefined;
   /** The size that the operator last asked for. Admission, an autoscaler or a user may have raised it. */
   readonly namedSize?: string | undefined;
   /** The class that the spec named for it, and the class that it got. */
@@ -55,6 +57,15 @@ export interface ObservedVolume {
   readonly deleting: boolean;
   /** Kubernetes says that the disk behind it is gone (phase Lost). */
   readonly lost: boolean;
+}
+
+/** What a claim's conditions say about its growth. */
+export interface Expansion {
+  readonly message: string;
+  /** RFC 3339. */
+  readonly since: string;
+  /** Only the file system has yet to grow, and the node has reported no error. */
+  readonly awaitsMount: boolean;
 }
 
 export interface ObservedSet {
@@ -89,7 +100,7 @@ export interface PodMemory {
   readonly unplaced?: string | undefined;
 }
 
-/** What the API server says to a larger request for a running pod. */
+/** What the API server says to another request for a running pod. */
 export type ResizeAnswer =
   | { readonly kind: "possible" }
   /** Kubernetes is too old, or the operator lacks the right. */
@@ -98,6 +109,8 @@ export type ResizeAnswer =
 
 export interface ObservedPod {
   readonly uid: string;
+  /** RFC 3339. */
+  readonly createdAt?: string | undefined;
   readonly ip?: string;
   readonly node?: string | undefined;
   /** From its own label. `ObservedNodes` has the zone of a pod without one. */
@@ -272,8 +285,10 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly takesVolumes: boolean;
   /** Why a volume cannot grow to `storageSize`, by the name of its claim. */
   readonly growthRefusals?: ReadonlyMap<string, string>;
-  /** By member, for the running pods that request too little. */
+  /** By member, for the pods that `resizeTargets` names. */
   readonly resizes?: ReadonlyMap<string, ResizeAnswer>;
+  /** Read only if `needsRoom`. */
+  readonly room?: Room | undefined;
   /** The leader's quotas by prefix. Undefined if it was not asked, or did not answer. */
   readonly quotas?: QuotaList | "unsupported" | "denied" | undefined;
   readonly podTrouble?: PodTrouble | undefined;

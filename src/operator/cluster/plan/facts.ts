@@ -8,13 +8,7 @@ import {
   progressSuffix,
   type WorkProgress,
 } from "../../types/index.ts";
-import {
-  causeSick,
-  causeStorage,
-  followingMemoryMiB,
-  quorum,
-  templateDigest,
-} from "../objects/index.ts";
+import { causeSick, causeStorage, quorum, templateDigest } from "../objects/index.ts";
 import type {
   ListedMember,
   Observed,
@@ -23,6 +17,7 @@ import type {
   OldMember,
 } from "../observe/types.ts";
 import { keptVolumesMax, volumeLoss } from "./loss.ts";
+import { restartsForSize } from "./sizes/restarts.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
 export interface Facts {
@@ -53,7 +48,7 @@ export interface Facts {
 
 export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   const { cluster } = observed;
-  const members = withRequestedRestarts(observed);
+  const members = withRequestedRestarts(observed, context.now);
   const peers = observed.live?.peers ?? [];
   const voters = members.filter((m) => m.peer !== undefined && !m.peer.learner);
   const old = isMixed(cluster) ? (observed.import?.members ?? []) : [];
@@ -76,17 +71,13 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   };
 }
 
-/** Marks the members whose pods spec.restart has still to replace, or that get more memory only by a restart. */
-function withRequestedRestarts({ cluster, members, resizes }: Observed): readonly ObservedMember[] {
-  const due = cluster.status?.restart?.podUIDs ?? [];
-  const requestMiB = followingMemoryMiB(cluster) ?? 0;
-  const lacksMemory = ({ name, pod, statefulSet }: ObservedMember): boolean =>
-    resizes?.get(name)?.kind === "unsupported" &&
-    statefulSet?.memoryMiB === requestMiB &&
-    pod?.memory !== undefined &&
-    Math.max(pod.memory.templateMiB, pod.memory.grantedMiB) < requestMiB;
-  return members.map((m) =>
-    m.pod && (due.includes(m.pod.uid) || lacksMemory(m)) ? { ...m, restartDue: true } : m,
+/** Marks the members whose pods spec.restart has still to replace, or that restart for a size. */
+function withRequestedRestarts(observed: Observed, now: string): readonly ObservedMember[] {
+  const due = observed.cluster.status?.restart?.podUIDs ?? [];
+  return observed.members.map((m) =>
+    m.pod && (due.includes(m.pod.uid) || restartsForSize(observed, m, now))
+      ? { ...m, restartDue: true }
+      : m,
   );
 }
 

@@ -37,7 +37,7 @@ import { quorumProblem } from "./recovery/recovery.ts";
 import { serviceProblem } from "./services.ts";
 import { memoryProblem } from "./sizes/memory.ts";
 import { quotasProblem } from "./sizes/prefix-quotas.ts";
-import { fullVolumes, growthRefusal, spaceProblem } from "./storage.ts";
+import { fullVolumes, growthRefusal, spaceProblem, stuckGrowth } from "./storage.ts";
 import { certificateProblem } from "./tls/certificates.ts";
 import type { Plan, Stop } from "./types.ts";
 import { heldTemplate } from "./update/rollout.ts";
@@ -67,6 +67,7 @@ const servingChecks: readonly Check[] = [
   growthProblem,
   (f, plan) => (plan.busy || isMixed(f.cluster) ? undefined : quotasProblem(f)),
   sizeProblem,
+  stuckGrowth,
   quotaFinding,
   memoryProblem,
   (f) => asWarning(windowProblem(f)),

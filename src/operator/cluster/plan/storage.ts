@@ -1,6 +1,6 @@
 /** Plans the growth of volumes and of the default quota, and computes condition StorageReady. */
 
-import type { Condition, Problem, Reason } from "../../types/index.ts";
+import { type Condition, conditionOf, type Problem, type Reason } from "../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -11,9 +11,11 @@ import {
   wantedQuotaBytes,
 } from "../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../observe/types.ts";
-import { type Facts, isRemoved, stepPlan, volumeStep } from "./facts.ts";
+import { type Facts, isRemoved, msSince, stepPlan, volumeStep } from "./facts.ts";
 import { oversized } from "./members/other-storage.ts";
 import { quotaProblem } from "./quota.ts";
+import { expansionMsMax } from "./sizes/restarts.ts";
+import { restartObstacle } from "./sizes/room.ts";
 import type { Plan } from "./types.ts";
 import { isRolledOut } from "./update/rollout.ts";
 
@@ -55,16 +57,53 @@ export const volumeSize = (f: Facts): string | undefined =>
     .flatMap(({ size, capacity = size }) => [size, capacity])
     .sort((a, b) => quantityBytes(a) - quantityBytes(b))[0];
 
+/** The default quota that the volumes allow, if it is larger than the present one. */
+function largerQuotaBytes(f: Facts): number | undefined {
+  // Members that join later get volumes of the spec's size.
+  const next = Math.min(fittingQuotaBytes(volumeSize(f) ?? "0"), wantedQuotaBytes(f.cluster));
+  return next > (f.status.defaultQuotaBytes ?? serverQuotaBytes) ? next : undefined;
+}
+
+/** Under a fixed quota the default restarts no member. */
+function quotaObstacle(f: Facts): string | undefined {
+  const next = largerQuotaBytes(f);
+  const isFixed = f.cluster.spec.etcdOptions?.quotaBackendBytes !== undefined;
+  return next === undefined || isFixed ? undefined : restartObstacle(f.observed, next);
+}
+
 /** Raises the default quota once every volume has grown. The rolling change follows from it. */
 export function growQuota(f: Facts): Plan | undefined {
-  const [present, size] = [f.status.defaultQuotaBytes ?? serverQuotaBytes, volumeSize(f)];
+  const next = largerQuotaBytes(f);
   // A new quota changes the template's digest. During another change that would hide its failure.
-  if (size === undefined || !isRolledOut(f)) return undefined;
-  // Members that join later get volumes of the spec's size.
-  const next = Math.min(fittingQuotaBytes(size), wantedQuotaBytes(f.cluster));
-  if (!(next > present)) return undefined;
-  const message = `the volumes have ${size}: the default quota grows to ${next} bytes`;
+  if (next === undefined || !isRolledOut(f) || quotaObstacle(f) !== undefined) return undefined;
+  const message = `the volumes have ${volumeSize(f)}: the default quota grows to ${next} bytes`;
   return stepPlan({ kind: "latch", set: { defaultQuotaBytes: next } }, "TendingVolumes", message);
+}
+
+/** A claim that no driver attends to has no condition. It has waited at most since Ready ended. */
+function isOverdue(f: Facts, { size, capacity = size, expansion }: ObservedVolume): boolean {
+  const wantedBytes = Math.min(quantityBytes(size), quantityBytes(storageSize(f.cluster)));
+  const ready = conditionOf(f.cluster, "Ready");
+  const unreadySince = ready?.status === "False" ? ready.lastTransitionTime : f.context.now;
+  const since = expansion?.since || unreadySince;
+  return quantityBytes(capacity) < wantedBytes && msSince(f, since) >= expansionMsMax;
+}
+
+/** A growth that the API server has accepted, but that does not reach the volumes or the quota. */
+export function stuckGrowth(f: Facts): Problem<"GrowthStuck"> | undefined {
+  const volume = volumesOf(f).find((it) => isOverdue(f, it));
+  if (volume === undefined) {
+    const obstacle = quotaObstacle(f);
+    const message = `make room in the namespace, or set spec.resources: the members cannot restart with the quota for volumes of ${volumeSize(f)}, because ${obstacle}`;
+    return obstacle === undefined ? undefined : { reason: "GrowthStuck", message };
+  }
+  const { name, size, capacity, expansion } = volume;
+  const hint = expansion?.awaitsMount
+    ? (restartObstacle(f.observed) ??
+      "its member restarts once for that, within spec.maintenanceWindows if there are any")
+    : "a provider may limit expansions, as EBS does to four in 24 hours";
+  const message = `volume ${name} has not grown to ${size} (${expansion?.message ?? "no storage driver has answered"}); ${hint}. Correct what kubectl -n ${f.cluster.metadata.namespace} describe pvc ${name} shows, or set ${sizeField(f.cluster)} back to ${capacity}`;
+  return { reason: "GrowthStuck", message };
 }
 
 /** Claims that are not bound yet refuse every change, so only bound ones count. */

@@ -177,11 +177,12 @@ export type Step =
       readonly uid: string;
       readonly labels: Labels;
     }
-  /** Raises the memory request of the pod that has this uid, without a restart. */
+  /** Changes the memory request of the pod that has this uid and still asks for `fromMiB`, without a restart. */
   | {
       readonly kind: "resizePod";
       readonly name: string;
       readonly uid: string;
+      readonly fromMiB: number;
       readonly requestMiB: number;
     }
   /** Adds or removes a finalizer of the EtcdCluster. */

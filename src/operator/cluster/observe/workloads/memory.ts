@@ -1,4 +1,4 @@
-/** Reads the memory requests of pods, and tests by a dry run whether they can rise in place. */
+/** Reads the memory requests of pods, and tests by a dry run whether they can change in place. */
 
 import { KubeError } from "../../../runtime/index.ts";
 import type { Pod, V1ResourceRequirements } from "../../../types/index.ts";
@@ -42,7 +42,7 @@ export function podMemory(pod: Pod): PodMemory | undefined {
   };
 }
 
-type Sized = Pick<Observed, "cluster" | "members" | "import">;
+export type Sized = Pick<Observed, "cluster" | "members" | "import">;
 
 /** The request for the data that the members report, or that an import is about to bring. */
 export function neededMemoryMiB({ cluster, members, import: imported }: Sized): number | undefined {
@@ -54,17 +54,37 @@ export function neededMemoryMiB({ cluster, members, import: imported }: Sized): 
 export const requestsLess = ({ pod }: ObservedMember, neededMiB: number): boolean =>
   pod?.running === true && !pod.deleting && (pod.memory?.askedMiB ?? neededMiB) < neededMiB;
 
+/** It should run, but has no pod, or one that no node has memory for. */
+export const lacksPlace = ({ statefulSet, pod }: ObservedMember): boolean =>
+  statefulSet?.deleting === false && (pod === undefined || pod.memory?.unplaced !== undefined);
+
+/** The request of its template, if its running pod has been raised beyond that. */
+export function raisedFromMiB({ statefulSet, pod }: ObservedMember): number | undefined {
+  const { memoryMiB = Number.POSITIVE_INFINITY } = statefulSet ?? {};
+  const isRaised = pod?.running && !pod.deleting && (pod.memory?.askedMiB ?? 0) > memoryMiB;
+  return isRaised ? memoryMiB : undefined;
+}
+
+/** The requests that running pods may get next, by member. While a member lacks a place, they can only fall. */
+export function resizeTargets(sized: Sized): [member: string, requestMiB: number][] {
+  const neededMiB = neededMemoryMiB(sized);
+  if (neededMiB === undefined || sized.cluster.spec.paused === true) return [];
+  const isTight = sized.members.some(lacksPlace);
+  return sized.members.flatMap((m) => {
+    const targetMiB = isTight ? raisedFromMiB(m) : requestsLess(m, neededMiB) && neededMiB;
+    return targetMiB ? [[m.name, targetMiB]] : [];
+  });
+}
+
 export async function observeResizes(
   sized: Sized,
   pods: readonly Pod[],
   c: ObserveContext,
 ): Promise<Map<string, ResizeAnswer>> {
   const answers = new Map<string, ResizeAnswer>();
-  const neededMiB = neededMemoryMiB(sized);
-  if (neededMiB === undefined || sized.cluster.spec.paused === true) return answers;
-  for (const { name } of sized.members.filter((m) => requestsLess(m, neededMiB))) {
+  for (const [name, targetMiB] of resizeTargets(sized)) {
     const pod = pods.find(({ metadata }) => metadata.name === podName(name));
-    const answer = pod && (await tryResize(pod, neededMiB, c));
+    const answer = pod && (await tryResize(pod, targetMiB, c));
     if (answer !== undefined) answers.set(name, answer);
   }
   return answers;
@@ -73,12 +93,14 @@ export async function observeResizes(
 /** Undefined if the pod is gone. */
 async function tryResize(
   pod: Pod,
-  neededMiB: number,
+  targetMiB: number,
   c: ObserveContext,
 ): Promise<ResizeAnswer | undefined> {
   try {
-    const resized = await resizePod(c.api, pod, neededMiB, c.signal, "dryRun");
-    if (askedMiB(resized) >= neededMiB) return { kind: "possible" };
+    const resized = await resizePod(c.api, pod, targetMiB, c.signal, "dryRun");
+    const isRaise = targetMiB > askedMiB(pod);
+    if (isRaise ? askedMiB(resized) >= targetMiB : askedMiB(resized) <= targetMiB)
+      return { kind: "possible" };
     return { kind: "refused", message: "admission sets the request back" };
   } catch (error) {
     if (!(error instanceof KubeError)) throw error;

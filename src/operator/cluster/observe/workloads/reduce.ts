@@ -30,6 +30,7 @@ import {
   setDigest,
   templateMemoryMiB,
 } from "../../objects/index.ts";
+import { expansionOf } from "../growth.ts";
 import type {
   ForeignVolume,
   ObservedJob,
@@ -72,6 +73,7 @@ export function digestVolume(v: Volume, ownerUid: string): ObservedVolume {
     peerScheme: v.metadata.annotations?.[annotationPeerScheme],
     size: v.spec?.resources?.requests?.["storage"] ?? "",
     capacity: v.status?.capacity?.["storage"],
+    expansion: expansionOf(v.status),
     namedSize: v.metadata.annotations?.[annotationSize],
     namedClass: v.metadata.annotations?.[annotationClass],
     storageClass: v.spec?.storageClassName,
@@ -115,6 +117,7 @@ export function digestPod(pod: Pod, nowMs: number): ObservedPod {
   const { hostIP, hostIPs } = pod.status ?? {};
   return {
     uid: pod.metadata.uid ?? "",
+    createdAt: pod.metadata.creationTimestamp,
     ...(ip ? { ip } : {}),
     node: pod.spec?.nodeName,
     zone: pod.metadata.labels?.[labelZone],

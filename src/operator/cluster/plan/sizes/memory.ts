@@ -2,20 +2,33 @@
 
 import type { Problem } from "../../../types/index.ts";
 import {
-  firstMemoryMiB,
   followingMemoryMiB,
   podName,
+  type SetSpec,
   withMemoryRequest,
 } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { neededMemoryMiB } from "../../observe/workloads/memory.ts";
-import { deleteStep, type Facts, isHealthy, isRemoved, stepPlan } from "../facts.ts";
+import { lacksPlace, neededMemoryMiB, raisedFromMiB } from "../../observe/workloads/memory.ts";
+import {
+  deleteStep,
+  type Facts,
+  hasQuorum,
+  isBriefSilence,
+  isHealthy,
+  isRemoved,
+  msSince,
+  stepPlan,
+} from "../facts.ts";
 import type { Plan } from "../types.ts";
 import { getsNoPod, podStale, setStale } from "../update/rollout.ts";
 import { applySet } from "../update/template.ts";
 import { isInWindow } from "../update/update-gate.ts";
+import { leastRequestMiB, requestObstacle } from "./room.ts";
 
 const reason = "ResizingMemory";
+
+/** A Pending pod is what makes an autoscaler add a node, which takes minutes. */
+const autoscalerMs = 300_000;
 
 const started = (f: Facts): ObservedMember[] =>
   f.members.filter((m) => m.statefulSet?.deleting === false && !isRemoved(f, m));
@@ -24,61 +37,100 @@ const started = (f: Facts): ObservedMember[] =>
 function setRequest(f: Facts, m: ObservedMember, requestMiB: number): Plan | undefined {
   if ((m.statefulSet?.memoryMiB ?? requestMiB) === requestMiB) return undefined;
   if (m.given === undefined && setStale(f, m)) return undefined;
-  const step = applySet(
-    f,
-    m,
-    m.given && { ...m.given, spec: withMemoryRequest(m.given.spec, requestMiB) },
-  );
-  return (
-    step && stepPlan(step, reason, `the next pod of ${m.name} requests ${requestMiB}Mi of memory`)
-  );
+  const step = applySet(f, m, m.given);
+  if (step?.kind !== "apply") return undefined;
+  const object = {
+    ...step.object,
+    spec: withMemoryRequest(step.object.spec as SetSpec, requestMiB),
+  };
+  const message = `the next pod of ${m.name} requests ${requestMiB}Mi of memory`;
+  return stepPlan({ ...step, object }, reason, message);
 }
 
-/** Why a raised request keeps the member from starting. */
+/** Undefined unless the dry run has succeeded. */
+function resize(
+  f: Facts,
+  { name, pod }: ObservedMember,
+  requestMiB: number | undefined,
+): Plan | undefined {
+  if (!requestMiB || !pod?.memory || f.observed.resizes?.get(name)?.kind !== "possible")
+    return undefined;
+  const fromMiB = pod.memory.askedMiB;
+  const step = {
+    kind: "resizePod",
+    name: podName(name),
+    uid: pod.uid,
+    fromMiB,
+    requestMiB,
+  } as const;
+  const verb = requestMiB > fromMiB ? "raising" : "lowering";
+  return stepPlan(step, reason, `${verb} the memory request of ${name} to ${requestMiB}Mi`);
+}
+
+/** Why memory requests keep the member from starting. Undefined while its pod may still wait for a node. */
 function shortage(f: Facts, m: ObservedMember): string | undefined {
-  const requestMiB = (m.pod ? m.pod.memory?.templateMiB : m.statefulSet?.memoryMiB) ?? 0;
-  if (requestMiB <= firstMemoryMiB || m.pod?.deleting) return undefined;
+  if (m.pod !== undefined) {
+    const canWait = f.members.includes(m) && (hasQuorum(f) || isBriefSilence(f));
+    const waits = canWait && msSince(f, m.pod.createdAt) < autoscalerMs;
+    return waits || m.pod.deleting ? undefined : m.pod.memory?.unplaced;
+  }
   const trouble = f.observed.podTrouble;
-  const isRefused =
-    getsNoPod(f, m) && trouble?.reason === "PodRefused" && trouble.message.includes("memory");
-  const cause = isRefused ? trouble.message : m.pod?.memory?.unplaced;
-  return cause && `${m.name} could not start with a request of ${requestMiB}Mi (${cause})`;
+  if (!getsNoPod(f, m) || trouble?.reason !== "PodRefused") return undefined;
+  return /(?<!limits\.)memory/.test(trouble.message) ? trouble.message : undefined;
 }
 
-/** Starts a member that finds no room with the first request instead. It needs no quorum. */
+/** Takes back a raise that has not reached its template: the members have never all run with it. */
+function takeBack(f: Facts): Plan | undefined {
+  if (!f.members.some(lacksPlace)) return undefined;
+  return started(f)
+    .map((m) => resize(f, m, raisedFromMiB(m)))
+    .find(Boolean);
+}
+
+function startWithLess(f: Facts, m: ObservedMember, cause: string): Plan | undefined {
+  const leastMiB = leastRequestMiB(f.observed);
+  const requestMiB = (m.pod ? m.pod.memory?.templateMiB : m.statefulSet?.memoryMiB) ?? 0;
+  if (requestMiB <= leastMiB) return undefined;
+  const { generation = 0 } = f.cluster.metadata;
+  if (f.status.memoryRefusal?.generation !== generation) {
+    const message = `${m.name} could not start with a request of ${requestMiB}Mi (${cause})`;
+    return stepPlan(
+      { kind: "latch", set: { memoryRefusal: { message, generation } } },
+      reason,
+      message,
+    );
+  }
+  if (m.pod === undefined || m.statefulSet?.memoryMiB !== leastMiB)
+    return setRequest(f, m, leastMiB);
+  const step = deleteStep("Pod", podName(m.name), m.pod.uid);
+  return stepPlan(step, reason, `starting ${m.name} with a request of ${leastMiB}Mi`);
+}
+
+/** Makes room for a member that finds none. It needs no quorum. */
 export function lowerMemory(f: Facts): Plan | undefined {
-  const requestMiB = followingMemoryMiB(f.cluster);
-  if (requestMiB === undefined) return undefined;
+  if (followingMemoryMiB(f.cluster) === undefined) return undefined;
   for (const m of [...started(f), ...(f.observed.next?.members ?? [])]) {
-    const message = shortage(f, m);
-    if (message === undefined) continue;
-    if (requestMiB > firstMemoryMiB) {
-      const memoryRefusal = { message, generation: f.cluster.metadata.generation ?? 0 };
-      return stepPlan(
-        { kind: "latch", set: { memoryRequestMiB: firstMemoryMiB, memoryRefusal } },
-        reason,
-        message,
-      );
-    }
-    const lowering = setRequest(f, m, requestMiB);
-    if (lowering !== undefined) return lowering;
-    if (m.pod === undefined || m.statefulSet?.memoryMiB !== requestMiB) continue;
-    const step = deleteStep("Pod", podName(m.name), m.pod.uid);
-    return stepPlan(step, reason, `starting ${m.name} with a request of ${requestMiB}Mi`);
+    const cause = shortage(f, m);
+    const plan = cause && (takeBack(f) ?? startWithLess(f, m, cause));
+    if (plan) return plan;
   }
   return undefined;
 }
 
+/** The room that a member leaves while it restarts only looks free. */
+const haveAllTheirPods = (f: Facts): boolean =>
+  !f.members.some(lacksPlace) && started(f).every(({ pod }) => pod?.running && !pod.deleting);
+
 /** Resizes the running pods. New pods get the request once all have it, or if only a restart can give it. */
 export function raiseMemory(f: Facts): Plan | undefined {
   const requestMiB = neededMemoryMiB(f.observed);
-  if (requestMiB === undefined) return undefined;
+  if (requestMiB === undefined || !haveAllTheirPods(f)) return undefined;
+  if (requestObstacle(f.observed, requestMiB) !== undefined) return undefined;
+  const raise = started(f)
+    .map((m) => resize(f, m, requestMiB))
+    .find(Boolean);
+  if (raise !== undefined) return raise;
   const answer = (m: ObservedMember): string | undefined => f.observed.resizes?.get(m.name)?.kind;
-  const { name, pod } = started(f).find((m) => answer(m) === "possible") ?? {};
-  if (name !== undefined && pod !== undefined) {
-    const step = { kind: "resizePod", name: podName(name), uid: pod.uid, requestMiB } as const;
-    return stepPlan(step, reason, `raising the memory request of ${name} to ${requestMiB}Mi`);
-  }
   const { memoryRefusal } = f.status;
   if (requestMiB === followingMemoryMiB(f.cluster) && memoryRefusal === undefined) return undefined;
   const mayRestart = isInWindow(f) && memoryRefusal?.generation !== f.cluster.metadata.generation;
@@ -91,25 +143,31 @@ export function raiseMemory(f: Facts): Plan | undefined {
   return stepPlan({ kind: "latch", set }, reason, `new pods request ${requestMiB}Mi of memory`);
 }
 
-/** Brings the templates to status.memoryRequestMiB. A rolling change does that too. */
+/** Gives each template what its pod has been granted, or what a restart is to give it. */
 export function templateMemory(f: Facts): Plan | undefined {
-  const requestMiB = followingMemoryMiB(f.cluster);
-  if (requestMiB === undefined || !f.voters.every(isHealthy)) return undefined;
+  const [latchedMiB, neededMiB] = [followingMemoryMiB(f.cluster), neededMemoryMiB(f.observed)];
+  if (latchedMiB === undefined || neededMiB === undefined) return undefined;
+  if (f.voterCount < f.places || !f.voters.every(isHealthy)) return undefined;
+  const leastMiB = f.status.memoryRefusal === undefined ? latchedMiB : 0;
+  const requestMiB = ({ pod }: ObservedMember): number =>
+    Math.max(leastMiB, Math.min(neededMiB, Math.floor(pod?.memory?.grantedMiB ?? latchedMiB)));
   return f.voters
     .filter((m) => !podStale(m) && !setStale(f, m))
-    .map((m) => setRequest(f, m, requestMiB))
-    .find((plan) => plan !== undefined);
+    .map((m) => setRequest(f, m, requestMiB(m)))
+    .find(Boolean);
 }
 
 export function memoryProblem(f: Facts): Problem<"MemoryNotGranted"> | undefined {
   const neededMiB = neededMemoryMiB(f.observed);
   if (neededMiB === undefined) return undefined;
-  const [cause = f.status.memoryRefusal?.message] = started(f).flatMap(({ name, pod }) => {
+  const [refusal] = started(f).flatMap(({ name, pod }) => {
     const answer = f.observed.resizes?.get(name);
     const why = answer?.kind === "refused" ? answer.message : pod?.memory?.pending;
     const isShort = (pod?.memory?.grantedMiB ?? neededMiB) < neededMiB;
     return why !== undefined && isShort ? `${name} does not get it (${why})` : [];
   });
+  const cause =
+    requestObstacle(f.observed, neededMiB) ?? refusal ?? f.status.memoryRefusal?.message;
   if (cause === undefined) return undefined;
   const message = `make room for the members, or set spec.resources: the data needs a memory request of ${neededMiB}Mi, and ${cause}. The member runs with less, so a node that is short of memory may evict it`;
   return { reason: "MemoryNotGranted", message };

@@ -7,7 +7,7 @@ import type { Problem } from "../../../types/index.ts";
 import { type Facts, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
 import { setStale } from "./rollout.ts";
-import { hasKnownZone, isOpen, windowText } from "./windows.ts";
+import { allowsRestarts, hasKnownZone, windowText } from "./windows.ts";
 
 const isPending = (f: Facts): boolean => f.members.some((m) => setStale(f, m));
 
@@ -23,11 +23,8 @@ export function awaitingApproval(f: Facts): string | undefined {
   return isPending(f) && updated(f).length > 0 ? f.digest : undefined;
 }
 
-/** Also true for a cluster without maintenance windows. */
-export function isInWindow({ cluster, context }: Facts): boolean {
-  const { maintenanceWindows: windows = [] } = cluster.spec;
-  return windows.length === 0 || windows.some((window) => isOpen(window, Date.parse(context.now)));
-}
+export const isInWindow = (f: Facts): boolean =>
+  allowsRestarts(f.cluster, Date.parse(f.context.now));
 
 /** Why no further member gets the spec's template now. Undefined if nothing holds it back. */
 export function heldChange(f: Facts): Plan | undefined {

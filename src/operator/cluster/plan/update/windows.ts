@@ -1,5 +1,5 @@
 /** Evaluates maintenance windows by the wall clock of their time zones. */
-import { type MaintenanceWindow, weekdays } from "../../../types/index.ts";
+import { type EtcdCluster, type MaintenanceWindow, weekdays } from "../../../types/index.ts";
 
 const dayMinutes = 24 * 60;
 const weekMinutes = 7 * dayMinutes;
@@ -33,6 +33,12 @@ export function isOpen(window: MaintenanceWindow, nowMs: number): boolean {
     const opening = weekdays.indexOf(day) * dayMinutes + start;
     return (now - opening + weekMinutes) % weekMinutes < length;
   });
+}
+
+/** Also true for a cluster without maintenance windows. */
+export function allowsRestarts({ spec }: EtcdCluster, nowMs: number): boolean {
+  const { maintenanceWindows: windows = [] } = spec;
+  return windows.length === 0 || windows.some((window) => isOpen(window, nowMs));
 }
 
 /** Such as "Sat,Sun 02:00-04:00 Europe/Berlin". */

@@ -1,0 +1,89 @@
+/** Reads how much memory the namespace's ResourceQuotas and LimitRanges leave. A dry run could only tell that for one pod. */
+
+import { KubeError } from "../../../runtime/index.ts";
+import { resource } from "../../../runtime/resource.ts";
+import type { KubeObject } from "../../../types/index.ts";
+import {
+  firstMemoryMiB,
+  quantityBytes,
+  serverQuotaBytes,
+  wantedQuotaBytes,
+} from "../../objects/index.ts";
+import type { ObserveContext } from "../context.ts";
+import { lacksPlace, neededMemoryMiB, requestsLess, type Sized } from "./memory.ts";
+
+type Amounts = Readonly<Record<string, string>>;
+
+interface ResourceQuota {
+  readonly spec?: { readonly scopes?: readonly string[]; readonly scopeSelector?: object };
+  readonly status?: { readonly hard?: Amounts; readonly used?: Amounts };
+}
+
+interface LimitRange {
+  readonly spec?: {
+    readonly limits?: readonly {
+      readonly max?: Amounts;
+      readonly maxLimitRequestRatio?: Amounts;
+    }[];
+  };
+}
+
+/** Each figure is infinite if nothing bounds it. A quota that was lowered can leave less than 0. */
+export interface Room {
+  readonly freeRequestsMiB: number;
+  readonly freeLimitsMiB: number;
+  /** These two hold for each pod. */
+  readonly limitMaxMiB: number;
+  readonly limitPerRequestMax: number;
+}
+
+const mib = (quantity = ""): number => quantityBytes(quantity) / 2 ** 20;
+const ratio = (quantity = ""): number =>
+  Number.parseFloat(quantity) / (quantity.endsWith("m") ? 1000 : 1);
+const least = (values: readonly number[]): number => Math.min(...values.filter(Number.isFinite));
+
+/** A quota with a scope is left out, because it may be meant for other pods. */
+export function digestRoom(quotas: readonly ResourceQuota[], ranges: readonly LimitRange[]): Room {
+  const general = quotas.filter(({ spec }) => !spec?.scopes && !spec?.scopeSelector);
+  const free = (key: string): number =>
+    least(general.map(({ status }) => mib(status?.hard?.[key]) - mib(status?.used?.[key])));
+  const limits = ranges.flatMap(({ spec }) => spec?.limits ?? []);
+  return {
+    freeRequestsMiB: Math.min(free("requests.memory"), free("memory")),
+    freeLimitsMiB: free("limits.memory"),
+    limitMaxMiB: least(limits.map((it) => mib(it.max?.["memory"]))),
+    limitPerRequestMax: least(limits.map((it) => ratio(it.maxLimitRequestRatio?.["memory"]))),
+  };
+}
+
+/** Whether the operator may be about to change a request, or to restart a member by itself. */
+export function needsRoom(sized: Sized): boolean {
+  const { cluster, members } = sized;
+  if (wantedQuotaBytes(cluster) > (cluster.status?.defaultQuotaBytes ?? serverQuotaBytes))
+    return true;
+  const neededMiB = neededMemoryMiB(sized) ?? 0;
+  return members.some(
+    (m) =>
+      requestsLess(m, neededMiB) ||
+      m.volume?.expansion?.awaitsMount ||
+      (lacksPlace(m) && neededMiB > firstMemoryMiB),
+  );
+}
+
+/** What cannot be listed bounds nothing, so the operator works with the roles of an earlier release. */
+export async function observeRoom(sized: Sized, c: ObserveContext): Promise<Room | undefined> {
+  if (!needsRoom(sized)) return undefined;
+  const options = { namespace: sized.cluster.metadata.namespace, signal: c.signal };
+  const list = async <T>(kind: string, plural: string): Promise<readonly T[]> => {
+    try {
+      return (await c.api.list<T & KubeObject>(resource("v1", kind, plural), options)).items;
+    } catch (error) {
+      if (error instanceof KubeError && error.status === 403) return [];
+      throw error;
+    }
+  };
+  return digestRoom(
+    await list<ResourceQuota>("ResourceQuota", "resourcequotas"),
+    await list<LimitRange>("LimitRange", "limitranges"),
+  );
+}

@@ -1,0 +1,33 @@
+/** Finds the members that get a larger request or a larger file system only by a restart. */
+
+import { followingMemoryMiB } from "../../objects/index.ts";
+import type { Observed, ObservedMember } from "../../observe/types.ts";
+import { allowsRestarts } from "../update/windows.ts";
+import { restartObstacle } from "./room.ts";
+
+/** A kubelet that can grow a mounted file system has done so by then. */
+export const expansionMsMax = 300_000;
+
+function lacksMemory({ cluster, resizes }: Observed, m: ObservedMember): boolean {
+  const requestMiB = followingMemoryMiB(cluster) ?? 0;
+  return (
+    resizes?.get(m.name)?.kind === "unsupported" &&
+    cluster.status?.memoryRefusal === undefined &&
+    m.statefulSet?.memoryMiB === requestMiB &&
+    m.pod?.memory !== undefined &&
+    Math.max(m.pod.memory.templateMiB, m.pod.memory.grantedMiB) < requestMiB
+  );
+}
+
+/** A pod that is newer than the claim's condition has mounted the volume again, so it restarts no more. */
+function awaitsMount({ pod, volume }: ObservedMember, nowMs: number): boolean {
+  if (!volume?.expansion?.awaitsMount || volume.deleting || !pod?.running) return false;
+  const sinceMs = Date.parse(volume.expansion.since);
+  return Date.parse(pod.createdAt ?? "") <= sinceMs && nowMs - sinceMs >= expansionMsMax;
+}
+
+export function restartsForSize(observed: Observed, m: ObservedMember, now: string): boolean {
+  const nowMs = Date.parse(now);
+  const remounts = awaitsMount(m, nowMs) && allowsRestarts(observed.cluster, nowMs);
+  return (remounts || lacksMemory(observed, m)) && restartObstacle(observed) === undefined;
+}

@@ -1,0 +1,55 @@
+/** Says beforehand why the namespace would refuse the members' pods. See src/operator/cluster/DESIGN.md#memory. */
+
+import {
+  firstMemoryMiB,
+  followingMemoryMiB,
+  memoryLimitMiB,
+  quotaBytes,
+} from "../../objects/index.ts";
+import type { Observed } from "../../observe/types.ts";
+
+/** A raise leaves this much of a ResourceQuota, for two backup Jobs or for a successor. */
+const spareMiB = firstMemoryMiB;
+
+const quotaAdvice = (key: string, lackingMiB: number): string | undefined =>
+  lackingMiB > 0
+    ? `the namespace's ResourceQuota lacks ${Math.ceil(lackingMiB)}Mi of ${key}, see kubectl describe quota`
+    : undefined;
+
+/** Why not all members can request this much. Those that have yet to join count too. */
+export function requestObstacle(
+  { cluster, members, room }: Observed,
+  requestMiB: number,
+): string | undefined {
+  const asked = members.flatMap(({ pod }) => pod?.memory?.askedMiB ?? []);
+  const moreMiB = asked.reduce((sum, it) => sum + Math.max(0, requestMiB - it), 0);
+  if (room === undefined || moreMiB === 0) return undefined;
+  const joiningMiB = Math.max(0, cluster.spec.replicas - asked.length) * requestMiB;
+  return quotaAdvice("requests.memory", moreMiB + joiningMiB + spareMiB - room.freeRequestsMiB);
+}
+
+/** Why a member that restarts with this backend quota would get no pod. */
+export function restartObstacle(
+  { cluster, members, room }: Observed,
+  nextQuotaBytes = quotaBytes(cluster),
+): string | undefined {
+  if (room === undefined) return undefined;
+  const limitMiB = memoryLimitMiB(cluster, nextQuotaBytes) ?? 0;
+  const requestMiB = followingMemoryMiB(cluster) ?? Number.POSITIVE_INFINITY;
+  if (limitMiB > Math.min(room.limitMaxMiB, requestMiB * room.limitPerRequestMax))
+    return `the namespace's LimitRange refuses a memory limit of ${limitMiB}Mi, see kubectl describe limitrange`;
+  const pods = members.filter((m) => m.pod !== undefined).length;
+  const moreMiB =
+    Math.max(pods, cluster.spec.replicas) * limitMiB - pods * (memoryLimitMiB(cluster) ?? 0);
+  return (
+    quotaAdvice("limits.memory", moreMiB - room.freeLimitsMiB) ??
+    quotaAdvice("requests.memory", -room.freeRequestsMiB)
+  );
+}
+
+/** The first request, unless a LimitRange demands more beside the present limit. */
+export const leastRequestMiB = ({ cluster, room }: Observed): number =>
+  Math.max(
+    firstMemoryMiB,
+    room ? Math.ceil((memoryLimitMiB(cluster) ?? 0) / room.limitPerRequestMax) : 0,
+  );
