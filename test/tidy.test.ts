@@ -38,6 +38,7 @@ const arrows: Record<string, string[]> = {
     "pki",
     "storage/snapshot",
     "ports",
+    "proto",
   ],
   plugin: ["backup", "cli", "client", "operator", "pki", "ports", "top", "undo"],
   proxy: ["api", "cli", "client", "ctl", "dns", "io", "ports", "proto", "rpc", "tls"],

@@ -38,3 +38,9 @@ test("cluster/ imports neither backup/ nor restore/", () => {
 test("plans wait for nothing, and read neither the clock nor random numbers", () => {
   assert.deepEqual(matches("*/plan/**/*.ts", /\bawait |Date\.now|new Date\(\)|Math\.random/g), []);
 });
+
+test("members are called only through the bounded client", () => {
+  assert.deepEqual(matches("**/*.ts", /(new|extends) Client\b/g), [
+    "etcd/bounded-client.ts: extends Client",
+  ]);
+});

@@ -1,8 +1,9 @@
 /** The calls that read and change a cluster's users and roles. */
-import { Client, isEtcdError, PermissionType, type RpcError } from "../../client/index.ts";
+import { type Client, isEtcdError, PermissionType, type RpcError } from "../../client/index.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { AccessDenied, type DialTls, type MemberUser } from "./admin.ts";
+import { BoundedClient } from "./bounded-client.ts";
 import { page } from "./page.ts";
 
 const timeoutMs = 5_000;
@@ -178,19 +179,8 @@ const denials: readonly NonNullable<RpcError["etcd"]>[] = [
   "PermissionDenied",
 ];
 
-function connect({ endpoint, tls }: MemberAddress, user: MemberUser | undefined): Client {
-  const files = tls && {
-    ca: Buffer.from(tls.ca),
-    cert: Buffer.from(tls.cert),
-    key: Buffer.from(tls.key),
-    serverName: tls.serverName,
-  };
-  return new Client({
-    endpoints: [endpoint],
-    ...(files === undefined ? {} : { tls: files }),
-    ...(user === undefined ? {} : { user }),
-  });
-}
+const connect = (member: MemberAddress, user: MemberUser | undefined): Client =>
+  new BoundedClient({ ...member, user, purpose: "session" });
 
 const rangeOf = ({ key, end }: Grant) => ({
   key: Buffer.from(key, "latin1"),

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
 import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";
-import { Client, isEtcdError, type RpcError } from "../../client/index.ts";
+import { type Client, isEtcdError, type RpcError } from "../../client/index.ts";
 import { QuotasClient } from "../../client/quotas/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
@@ -22,6 +22,7 @@ import {
   type SeedAccess,
   type SourceSurvey,
 } from "./admin.ts";
+import { BoundedClient } from "./bounded-client.ts";
 import { askDigest, readDigest } from "./digest.ts";
 import {
   answeredStatus,
@@ -84,7 +85,7 @@ export class ClientAdmin implements EtcdAdmin {
     const [own, body] = await Promise.all([this.#ownVersion(endpoint, signal), logPage()]);
     const status =
       typeof answer === "string" ? pageStatus(body, answer === "learner") : answeredStatus(answer);
-    return { ...status, ...pageFacts(body), version: own ?? status.version };
+    return { ...status, ...pageFacts(body), version: (own ?? status.version).slice(0, 64) };
   }
 
   async memberList(endpoint: string, signal: AbortSignal): Promise<EtcdMemberList> {
@@ -210,7 +211,7 @@ export class ClientAdmin implements EtcdAdmin {
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(order.timeoutMs)]);
     if (!order.isOld) return askDigest(endpoint, { tls, user }, order.revision, bounded);
     // On its own connection, so that Status does not wait behind the pages.
-    using client = this.#connect(endpoint, user);
+    using client = new BoundedClient({ endpoint, tls, user, purpose: "keys" });
     return await readDigest(client, order.revision, bounded);
   }
 
@@ -262,13 +263,7 @@ export class ClientAdmin implements EtcdAdmin {
 
   #connect(endpoint: string, user: MemberUser | undefined): Client {
     const tls = this.#access.get(endpoint)?.tls;
-    return new Client({
-      endpoints: [endpoint],
-      dialTimeoutMs: 1_500,
-      receiveMessageBytes: 32 << 20,
-      ...(tls === undefined ? {} : { tls: bytesOf(tls) }),
-      ...(user === undefined ? {} : { user }),
-    });
+    return new BoundedClient({ endpoint, tls, user, purpose: "calls" });
   }
 
   /** Reads Quoin's version from /version, because Status reports the etcd version. */
@@ -309,12 +304,6 @@ const isDenial = (error: unknown): boolean => denials.some((code) => isEtcdError
 function throwDenied(error: unknown): never {
   throw isDenial(error) ? new AccessDenied(messageOf(error), { cause: error }) : error;
 }
-
-const bytesOf = ({ ca, cert, key, serverName }: DialTls) => ({
-  ca: Buffer.from(ca),
-  ...(cert === "" ? {} : { cert: Buffer.from(cert), key: Buffer.from(key) }),
-  serverName,
-});
 
 /** `fine` lists the errors that mean that the change was already made. */
 async function settle(

@@ -6,9 +6,22 @@ import { dialLookup } from "../../dns/index.ts";
 import { readAll } from "../../ports/index.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 
-/** Rejects with BodyTooLarge above 1 MiB. */
+/** Rejects with BodyTooLarge above 256 KiB. */
 export const textOf = async (response: IncomingMessage): Promise<string> =>
-  String(await readAll(response, 1 << 20));
+  String(await readAll(response, 256 << 10));
+
+/** No page of a member has a longer text or list. Status copies some of them. */
+const lengthMax = 256;
+const valuesMax = 4_096;
+
+function parseBounded(text: string): Record<string, unknown> {
+  let values = 0;
+  return JSON.parse(text, (_, value: unknown) => {
+    const isLong = (typeof value === "string" || Array.isArray(value)) && value.length > lengthMax;
+    if (++values > valuesMax) throw new RangeError(`the page has more than ${valuesMax} values`);
+    return isLong ? value.slice(0, lengthMax) : value;
+  });
+}
 
 /** Undefined if the response is not JSON, is too large or does not arrive in time. */
 export async function page(
@@ -19,7 +32,7 @@ export async function page(
 ): Promise<Record<string, unknown> | undefined> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(1_000)]);
   try {
-    return JSON.parse(await textOf(await get(`${endpoint}${path}`, tls, bounded)));
+    return parseBounded(await textOf(await get(`${endpoint}${path}`, tls, bounded)));
   } catch {
     return undefined;
   }
@@ -44,6 +57,8 @@ export function get(
       tls === undefined
         ? requestPlain(url, options)
         : requestSecure(url, { ...options, ...secureOptions(tls) });
+    // After the status 101, Node reports neither a response nor an error, and ignores the signal.
+    request.on("close", () => reject(new Error("the member closed the connection")));
     request.on("error", reject).on("response", resolve).end();
   });
 }

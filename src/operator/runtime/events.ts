@@ -35,7 +35,7 @@ export class EventRecorder<Reason extends string> {
 
   /** Records the event in the background, at most once in ten minutes. Never throws. */
   record(about: KubeObject, event: EventText<Reason>): void {
-    const key = `${about.metadata.uid}|${event.reason}|${event.note}`;
+    const key = `${about.metadata.uid}|${event.reason}|${event.note.slice(0, 1024)}`;
     const nowMs = this.#clock.nowMs();
     const last = this.#recordedMs.get(key);
     if (last !== undefined && nowMs - last < quietMs) return;

@@ -40,7 +40,7 @@ export async function observeStandby(
   const progress = progressIn(lines);
   return {
     pod: { name, uid, ...(promote && { promote }) },
-    ...(report && { report, reportedAt: String(last?.["ts"]) }),
+    ...(report && { report, reportedAt: String(last?.["ts"]).slice(0, 64) }),
     ...(progress && { progress }),
   };
 }
@@ -62,7 +62,9 @@ function reportOf(logged: unknown): ClusterStandby | undefined {
   const text = (it: unknown) => (typeof it === "string" ? it.slice(0, 2000) : undefined);
   const count = (it: unknown) => (Number.isFinite(it) ? Math.round(Number(it)) : undefined);
   const time = (it: unknown) =>
-    /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(String(it)) && Date.parse(String(it)) > 0 ? it : undefined;
+    /^\d{4}-\d\d-\d\dT[\d:.]{8,18}Z$/.test(String(it)) && Date.parse(String(it)) > 0
+      ? it
+      : undefined;
   const readers = {
     problem: (it: unknown) => text(typeof it === "string" ? inResourceTerms(it) : undefined),
     source: (it: unknown) => (it === "Live" || it === "Silent" ? it : undefined),
