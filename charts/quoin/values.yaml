@@ -21,6 +21,15 @@ serverImage: ""
 # each instead of a ClusterRole. Two operators must not serve the same namespace.
 watchNamespaces: []
 
+# Turn this on if not everyone who writes Quoin's resources administers this Kubernetes. Imports then
+# stay in their cluster's namespace, and these lists apply. See docs/security.md#untrusted-namespaces.
+untrustedNamespaces:
+  enabled: false
+  # Names of ClusterIssuers, or Kind.group/name for an external issuer. cert-manager's Issuers are always allowed.
+  allowedClusterIssuers: []
+  # NodePort, LoadBalancer or both. ClusterIP is always allowed.
+  allowedServiceTypes: []
+
 # One replica is the leader. The others are on standby.
 replicas: 2
 # How many objects are reconciled at the same time.

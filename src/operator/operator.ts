@@ -110,6 +110,7 @@ export class Operator {
       metrics: this.#metrics,
       defaultImage: options.serverImage,
       defaultTls: options.defaultTls,
+      confinement: options.confinement,
       platform: new Platform(options, api),
       leaseRemainingMs: () => this.#election?.remainingMs() ?? Number.POSITIVE_INFINITY,
       ...(deps.endpointOf ? { endpointOf: deps.endpointOf } : {}),

@@ -9,6 +9,7 @@ import {
   UsageError,
 } from "../cli/index.ts";
 import { parseDomain } from "./cluster-domain.ts";
+import type { Confinement } from "./types/index.ts";
 
 export interface OperatorOptions {
   /** Empty: all namespaces. */
@@ -29,6 +30,8 @@ export interface OperatorOptions {
   readonly clusterDomain: string;
   /** Who chooses the user and group of new clusters' pods. Auto: Assigned on OpenShift, else Fixed. */
   readonly podIds: (typeof podIdModes)[number];
+  /** Set by --untrusted-namespaces. */
+  readonly confinement?: Confinement;
   readonly logLevel: "debug" | "info" | "warn" | "error";
   readonly workers: number;
   /** Unique per process. */
@@ -39,6 +42,7 @@ export interface OperatorOptions {
 
 const tlsModes = ["Operator", "Disabled"] as const;
 const podIdModes = ["Auto", "Fixed", "Assigned"] as const;
+const serviceTypes = ["ClusterIP", "NodePort", "LoadBalancer"] as const;
 const booleans = ["true", "false"] as const;
 const levels = ["debug", "info", "warn", "error"] as const;
 
@@ -68,6 +72,18 @@ export const operatorFlags = [
       "the pods' user and group: 65532 (Fixed), or left to admission (Assigned). The default Auto is Assigned on OpenShift",
     ),
   ]),
+  ...inSection("Untrusted namespaces", [
+    flag(
+      "--untrusted-namespaces=true|false",
+      "confine imports to the cluster's namespace, and allow only the listed ClusterIssuers and Service types (default false)",
+      { whenBare: "true" },
+    ),
+    flag(
+      "--allowed-cluster-issuers=A,B",
+      "names of ClusterIssuers, or Kind.group/name for an external issuer (default none)",
+    ),
+    flag("--allowed-service-types=A,B", "NodePort, LoadBalancer or both (default: only ClusterIP)"),
+  ]),
   ...inSection("The process", [
     flag("--leader-elect=true|false", "elect one active replica (default true)", {
       whenBare: "true",
@@ -83,6 +99,7 @@ export const operatorFlags = [
   ]),
 ];
 
+type Given = GivenFlags<(typeof operatorFlags)[number]>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /** For a program that runs the operator in its own process. Throws UsageError. */
@@ -99,15 +116,13 @@ export function optionsOf({
 }: Pick<Invocation, "flags" | "args" | "env">): OperatorOptions {
   if (args.length > 0)
     throw new UsageError(`remove ${args.join(" ")}: the operator takes only flags`);
-  const values: GivenFlags<(typeof operatorFlags)[number]> = Object.fromEntries(flags.given);
+  const values: Given = Object.fromEntries(flags.given);
   const workers = Number(values.workers ?? "4");
   if (!Number.isInteger(workers) || workers < 1 || workers > 64) {
     throw new UsageError(`set --workers between 1 and 64; it is ${JSON.stringify(values.workers)}`);
   }
   return {
-    watchNamespaces: (values["watch-namespaces"] ?? env["WATCH_NAMESPACES"] ?? "")
-      .split(",")
-      .filter((n) => n !== ""),
+    watchNamespaces: listOf(values["watch-namespaces"] ?? env["WATCH_NAMESPACES"]),
     leaderElect: oneOf("leader-elect", values["leader-elect"] ?? "true", booleans) === "true",
     leaderElectionNamespace:
       values["leader-election-namespace"] ?? env["POD_NAMESPACE"] ?? "quoin-system",
@@ -119,11 +134,31 @@ export function optionsOf({
     defaultTls: oneOf("default-tls", values["default-tls"] ?? "Operator", tlsModes),
     clusterDomain: domainFlag(values["cluster-domain"] ?? ""),
     podIds: oneOf("pod-ids", values["pod-ids"] ?? "Auto", podIdModes),
+    ...confinementOf(values),
     logLevel: oneOf("log-level", values["log-level"] ?? "info", levels),
     workers,
     identity: `${env["POD_NAME"] ?? env["HOSTNAME"] ?? "operator"}_${crypto.randomUUID()}`,
     check: values.check ?? false,
   };
+}
+
+const listOf = (text = ""): string[] => text.split(",").filter((it) => it !== "");
+
+function confinementOf(values: Given): Pick<OperatorOptions, "confinement"> {
+  const [issuers, types] = ["allowed-cluster-issuers", "allowed-service-types"] as const;
+  const given = values["untrusted-namespaces"] ?? "false";
+  if (oneOf("untrusted-namespaces", given, booleans) === "false") {
+    const idle = [issuers, types].find((name) => values[name] !== undefined);
+    if (idle === undefined) return {};
+    throw new UsageError(`add --untrusted-namespaces: without it, --${idle} limits nothing`);
+  }
+  const clusterIssuers = listOf(values[issuers]);
+  const bad = clusterIssuers.find((it) => !/^([A-Za-z0-9]+\.[-a-z0-9.]+\/)?[-a-z0-9.]+$/.test(it));
+  if (bad !== undefined) {
+    throw new UsageError(`list names or Kind.group/name in --${issuers}; it has "${bad}"`);
+  }
+  const allowed = listOf(values[types]).map((it) => oneOf(types, it, serviceTypes));
+  return { confinement: { clusterIssuers, serviceTypes: allowed } };
 }
 
 function domainFlag(value: string): string {

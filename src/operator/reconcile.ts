@@ -17,7 +17,7 @@ import {
   orUndefined,
   type ReconcileResult,
 } from "./runtime/index.ts";
-import { apiVersion, type Reason, type TlsMode } from "./types/index.ts";
+import { apiVersion, type Confinement, type Reason, type TlsMode } from "./types/index.ts";
 
 /** The dependencies of every controller. */
 export interface ControllerOptions {
@@ -32,6 +32,7 @@ export interface ControllerOptions {
   readonly metrics: OperatorMetrics;
   readonly defaultImage: string;
   readonly defaultTls: TlsMode;
+  readonly confinement?: Confinement | undefined;
   readonly platform: Platform;
   /** Milliseconds for which this process is certain to hold the leader lease. */
   readonly leaseRemainingMs: () => number;

@@ -26,6 +26,16 @@ test("the operator is told a DNS domain only on request", { skip }, async () => 
   assert.match(await operatorFlags({ clusterDomain: "corp.test" }), /--cluster-domain=corp.test/);
 });
 
+test("namespaces are untrusted only on request", { skip }, async () => {
+  const flags = (untrustedNamespaces: object | null) => operatorFlags({ untrustedNamespaces });
+  for (const off of [{}, null]) assert.doesNotMatch(await flags(off), /--untrusted|--allowed/);
+  const lists = { allowedClusterIssuers: ["a", "K.b.io/c"], allowedServiceTypes: ["NodePort"] };
+  assert.match(
+    await flags({ enabled: true, ...lists }),
+    /--untrusted-namespaces --allowed-cluster-issuers=a,K.b.io\/c --allowed-service-types=NodePort /,
+  );
+});
+
 test("podIds overrules what the chart recognises", { skip }, async () => {
   const namesIds = async (podIds: string | null, ...flags: string[]) =>
     /runAs(User|Group): \d/.test((await template("quoin", { podIds }, ...flags)).text);

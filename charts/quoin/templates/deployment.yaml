@@ -68,6 +68,15 @@ spec:
             {{- if ne (default "Auto" .Values.podIds) "Auto" }}
             - --pod-ids={{ .Values.podIds }}
             {{- end }}
+            {{- if (.Values.untrustedNamespaces).enabled }}
+            - --untrusted-namespaces
+            {{- with .Values.untrustedNamespaces.allowedClusterIssuers }}
+            - --allowed-cluster-issuers={{ join "," . }}
+            {{- end }}
+            {{- with .Values.untrustedNamespaces.allowedServiceTypes }}
+            - --allowed-service-types={{ join "," . }}
+            {{- end }}
+            {{- end }}
             - --workers={{ .Values.workers }}
             - --log-level={{ .Values.logLevel }}
           env: {{- include "quoin.podEnv" . | nindent 12 }}

@@ -144,8 +144,8 @@ export class AuthController implements KindController<EtcdCluster> {
 
   #observe(cluster: EtcdCluster, reader: KubeReader, stack: DisposableStack, signal: AbortSignal) {
     const own = { auth: this.#auth, memory: this.#memory(cluster) };
-    const { api, etcd, clock, endpointOf } = this.#options;
-    const shared = { api, etcd, clock, ...(endpointOf ? { endpointOf } : {}) };
+    const { api, etcd, clock, confinement, endpointOf } = this.#options;
+    const shared = { api, etcd, clock, confinement, ...(endpointOf ? { endpointOf } : {}) };
     return observeAuth(cluster, { ...shared, ...own, reader, stack, signal });
   }
 

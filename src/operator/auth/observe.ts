@@ -143,6 +143,7 @@ export async function observeAuth(
   );
   const base: ObservedAuth = {
     ...{ cluster, ...listed, ...files, pages: new Map(pages) },
+    confinement: c.confinement,
     nowMs: c.clock.wallMs(),
     seed: randomBytes(32).toString("hex"),
     operator: {

@@ -257,9 +257,9 @@ export class ClusterController implements KindController<EtcdCluster> {
   }
 
   #observeContext(cluster: EtcdCluster, reader: KubeReader, signal: AbortSignal): ObserveContext {
-    const { api, clock, endpointOf } = this.#options;
+    const { api, clock, confinement, endpointOf } = this.#options;
     const etcd = this.#etcd(cluster);
-    return { api, reader, etcd, clock, signal, ...(endpointOf ? { endpointOf } : {}) };
+    return { api, reader, etcd, clock, signal, confinement, ...(endpointOf ? { endpointOf } : {}) };
   }
 
   #planContext({ observed }: Observation): PlanContext {

@@ -6,6 +6,7 @@ export * from "./auth.ts";
 export * from "./backup.ts";
 export * from "./cluster.ts";
 export * from "./conditions.ts";
+export * from "./confinement.ts";
 export * from "./deletion.ts";
 export * from "./dropped-fields.ts";
 export * from "./handover.ts";

@@ -9,6 +9,7 @@ import type {
 import type {
   AuthProblem,
   AuthStatus,
+  Confinement,
   EtcdCluster,
   EtcdRole,
   EtcdUser,
@@ -19,6 +20,7 @@ import type {
 
 export interface ObservedAuth {
   readonly cluster: EtcdCluster;
+  readonly confinement?: Confinement | undefined;
   readonly nowMs: number;
   /** Random. New passwords are derived from it. */
   readonly seed: string;

@@ -13,6 +13,7 @@ import {
   hasTemplate,
   isOrphanOf,
   memberSecretName,
+  sourceOf,
   tlsOf,
 } from "../../cluster/objects/index.ts";
 import { textOf } from "../../cluster/observe/index.ts";
@@ -20,6 +21,7 @@ import {
   authenticationOf,
   type EtcdUser,
   isControlledBy,
+  issuerRefusal,
   type KubeObject,
   nameInCluster,
   type Secret,
@@ -174,9 +176,13 @@ function ordered(user: EtcdUser, o: ObservedAuth): IdentityPlan {
     return { steps: [], problem: stalled("SecretConflict", message) };
   }
   const isApplied = covers(live, object) || o.overridden?.includes(name);
-  if (!isApplied) return { steps: [{ kind: "applyCertificate", object }] };
-  if (certificateIn(secret)?.commonName !== nameInCluster(user)) return awaiting(name);
-  return { steps: [], fields: pairOf(secret) };
+  const isIssued = certificateIn(secret)?.commonName === nameInCluster(user);
+  const present = isIssued ? { steps: [], fields: pairOf(secret) } : awaiting(name);
+  if (isApplied) return present;
+  const refusal = issuerRefusal(o.confinement, sourceOf(o.cluster, "client").issuerRef);
+  // cert-manager still renews the unchanged Certificate, and the user must get those renewals.
+  if (refusal !== undefined) return { ...present, problem: stalled("NoIssuer", refusal) };
+  return { steps: [{ kind: "applyCertificate", object }] };
 }
 
 /** Whether a namespace restore has brought the user's Certificate back without its owner. */

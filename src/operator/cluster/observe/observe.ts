@@ -140,6 +140,7 @@ export async function observe(
     endpoints,
     observed: {
       ...known,
+      confinement: c.confinement,
       ...(peerService ? { peerService } : {}),
       ...(clientService ? { clientService } : {}),
       ...(await observeServices(cluster, clientService, c)),

@@ -5,6 +5,7 @@ import { AccessDenied, type EtcdStatus, hostOf, type MemberUser } from "../../et
 import { orUndefined } from "../../runtime/index.ts";
 import { type EtcdCluster, resources, type Secret } from "../../types/index.ts";
 import type { ObserveContext } from "./context.ts";
+import { importRoutes, noRouteText } from "./import-routes.ts";
 import { liveMembers, probeAll } from "./members.ts";
 import { type OperatorCredentials, textOf } from "./secrets.ts";
 import type { OldCluster } from "./types.ts";
@@ -29,18 +30,21 @@ export async function observeOldCluster(
   if (typeof credentials === "string") {
     return { answers: new Map(), errors: new Map(endpoints.map((url) => [url, credentials])) };
   }
-  for (const url of endpoints) {
-    c.etcd.secure(url, credentials && { ...credentials, serverName: hostOf(url) }, access.user);
+  const routes = await importRoutes(cluster, endpoints, c);
+  for (const [url, route] of routes) {
+    c.etcd.secure(route, credentials && { ...credentials, serverName: hostOf(url) }, access.user);
   }
-  const byUrl = new Map(endpoints.map((url) => [url, url]));
+  const byUrl = new Map([...routes.values()].map((url) => [url, url]));
   const statuses = await probeAll(byUrl, c);
   const { answers, errors } = statuses;
+  const forbidden = endpoints.filter((url) => !routes.has(url));
+  for (const url of forbidden) errors.set(url, noRouteText(cluster));
   for (const [url, status] of answers) {
     if (!isOutdated(cluster, status)) continue;
     answers.delete(url);
     errors.set(url, `its log ends at index ${status.raftIndex}, before that of the new members`);
   }
-  const known = { answers, errors, hasCertificate: Boolean(credentials?.cert) };
+  const known = { answers, errors, forbidden, hasCertificate: Boolean(credentials?.cert) };
   const list = await liveMembers(byUrl, statuses, c);
   if (list instanceof AccessDenied) return { ...known, denied: list.message };
   const [first] = answers.keys();

@@ -1,6 +1,12 @@
 /** Reads the member Services, and asks by a dry run whether Kubernetes accepts their changes. */
 import { isSameContent, KubeError, orUndefined } from "../../runtime/index.ts";
-import { type EtcdCluster, isControlledBy, resources, type Service } from "../../types/index.ts";
+import {
+  type EtcdCluster,
+  isControlledBy,
+  resources,
+  type Service,
+  serviceTypeRefusal,
+} from "../../types/index.ts";
 import {
   buildService,
   componentMemberService,
@@ -57,7 +63,7 @@ async function refusalOf(
   cluster: EtcdCluster,
   order: ServiceOrder,
   live: Service | undefined,
-  { api, signal }: ObserveContext,
+  { api, signal, confinement }: ObserveContext,
 ): Promise<string | undefined> {
   if (order.settings === undefined && settingsDigest(live) === undefined) return undefined;
   if (live !== undefined && !isControlledBy(live, cluster.metadata.uid ?? "")) {
@@ -65,6 +71,8 @@ async function refusalOf(
   }
   const wanted = buildService(cluster, order, live, selectedMember(live));
   if (live !== undefined && hasSettings(live, wanted)) return undefined;
+  const forbidden = serviceTypeRefusal(confinement, wanted.spec?.type);
+  if (forbidden !== undefined) return forbidden;
   try {
     const tried = await api.apply(resources.services, wanted, { force: true, signal }, "dryRun");
     const isVain = live !== undefined && isSameContent(tried, live);

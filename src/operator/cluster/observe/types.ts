@@ -10,6 +10,7 @@ import type {
   SourceSurvey,
 } from "../../etcd/index.ts";
 import type {
+  Confinement,
   DisruptionBudget,
   EtcdBackup,
   EtcdBackupSchedule,
@@ -263,6 +264,7 @@ export interface RestoreRequest
 /** The present incarnation (status.clusterToken) and the cluster's other objects. */
 export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly cluster: EtcdCluster;
+  readonly confinement?: Confinement | undefined;
   readonly peerService?: Service;
   readonly clientService?: Service;
   readonly budget?: DisruptionBudget;
@@ -362,7 +364,9 @@ export interface CertificateUser {
 
 /** What the endpoints of spec.bootstrap.import answer. */
 export interface OldCluster {
-  /** Both by endpoint. */
+  /** The endpoints of the spec that the operator may not dial. `errors` says why. */
+  readonly forbidden?: readonly string[];
+  /** Both by the URL that was dialled. */
   readonly answers: ReadonlyMap<string, EtcdStatus>;
   readonly errors: ReadonlyMap<string, string>;
   /** Linearizable, so it proves a quorum. */

@@ -67,6 +67,9 @@ function snapshotTls(_: Facts, { endpoints, tlsSecretRef }: BootstrapImport): st
 }
 
 function access(f: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
+  const [url] = old?.forbidden ?? [];
+  if (url !== undefined)
+    return `replace ${url} in ${field}.endpoints, or start its pod: ${old?.errors.get(url)}`;
   if (old?.denied !== undefined) return loginAdvice(f, old.denied);
   if (f.observed.userProblem !== undefined) return f.observed.userProblem;
   const ids = new Set(answersOf(f).map((it) => it.clusterId));

@@ -4,7 +4,7 @@
  */
 import { parsePeriod } from "../../../../lib/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";
-import { isMixed, type Problem, type TlsSource } from "../../../types/index.ts";
+import { isMixed, issuerRefusal, type Problem, type TlsSource } from "../../../types/index.ts";
 import {
   authorityDuration,
   authoritySecretName,
@@ -66,8 +66,18 @@ export function certificates(f: Facts): Plan | undefined {
 /** Issues or orders the certificates of one source. */
 export function provide(f: Facts, side: TlsSide, source: TlsSource): Plan | undefined {
   if (source.mode === "Operator") return authority(f, side) ?? leaves(f, side);
-  return source.mode === "CertManager" ? orders(f, side, source) : undefined;
+  if (source.mode !== "CertManager" || refusedOrder(f, side, source)) return undefined;
+  return orders(f, side, source);
 }
+
+/** Why a Certificate that is due may not be written. One that is as specified needs no permission. */
+export function refusedOrder(f: Facts, side: TlsSide, source: TlsSource): string | undefined {
+  const refusal = issuerRefusal(f.observed.confinement, source.issuerRef);
+  return refusal !== undefined && orders(f, side, source) ? refusal : undefined;
+}
+
+const refusedIssuer = (f: Facts): string | undefined =>
+  sides.map((side) => refusedOrder(f, side, sourceOf(f.cluster, side))).find(Boolean);
 
 /**
  * Writes the Secrets with the CAs of the present source and of `other`. The sources' own Secrets
@@ -239,6 +249,9 @@ function unusable(f: Facts): Plan | undefined {
   const isFormed = f.status.clusterID !== undefined;
   const waited = isFormed ? [operatorSecretName(f.cluster)] : needed(f);
   const names = hasTls(f.cluster, "client") || !isFormed ? waited : [];
+  const refused = refusedIssuer(f);
+  if (refused !== undefined && (!isFormed || lacksCertificate(f)))
+    return stopPlan("CertificateUnusable", refused, 5_000);
   const broken = brokenAuthority(f);
   const fault = broken ?? names.map((name) => faultOf(f, name)).find((text) => text !== undefined);
   if (fault === undefined || (isFormed && fault === broken)) return undefined;
@@ -299,6 +312,7 @@ export function certificateProblem(f: Facts): Problem | undefined {
   const given = [...needed(f), ...(source === undefined ? [] : [source])];
   const broken =
     brokenAuthority(f) ??
+    refusedIssuer(f) ??
     given.map((n) => faultOf(f, n)).find((t) => t !== undefined) ??
     peerNameFault(f);
   if (broken !== undefined) return { reason: "CertificateUnusable", message: broken };

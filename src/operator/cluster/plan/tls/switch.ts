@@ -27,7 +27,7 @@ import { type Facts, msSince, stepPlan, volumeStep, waitPlan } from "../facts.ts
 import { isUnderWay } from "../recovery/phases.ts";
 import type { Plan } from "../types.ts";
 import { isRolledOut, isStale } from "../update/rollout.ts";
-import { provide, trustBoth } from "./certificates.ts";
+import { provide, refusedOrder, trustBoth } from "./certificates.ts";
 import {
   blocked,
   lockedOutUsers,
@@ -218,6 +218,8 @@ function introduce(f: Facts, side: TlsSide, source: TlsSource): Plan | undefined
 }
 
 function check(f: Facts, side: TlsSide, source: TlsSource): Plan | undefined {
+  const refused = refusedOrder(f, side, source);
+  if (refused !== undefined) return blocked(refused);
   const missing = missingCertificate(f, side, source);
   if (missing !== undefined && source.mode === "CertManager") {
     return waitPlan("WaitingForCertificates", `waiting for cert-manager: ${missing}`);

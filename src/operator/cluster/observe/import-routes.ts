@@ -1,0 +1,47 @@
+/** Decides where the operator dials an import's endpoints. See src/operator/DESIGN.md#untrusted-namespaces. */
+
+import { isIP } from "node:net";
+import { hostOf } from "../../etcd/index.ts";
+import { type EtcdCluster, type Pod, resources } from "../../types/index.ts";
+import { clusterDomainDefault } from "../objects/index.ts";
+import type { ObserveContext } from "./context.ts";
+
+/** The URL to dial, by the spec's URL. One that must not be dialled is left out. Throws KubeError. */
+export async function importRoutes(
+  cluster: EtcdCluster,
+  urls: readonly string[],
+  c: ObserveContext,
+): Promise<Map<string, string>> {
+  if (c.confinement === undefined) return new Map(urls.map((url) => [url, url]));
+  const routes = new Map<string, string>();
+  for (const url of urls) {
+    const pods = await podsAt(hostOf(url), cluster, c);
+    // A pod that has ended keeps its address in status, and another pod may have it by now.
+    const pod = pods.find(({ spec, status }) => status?.phase === "Running" && !spec?.hostNetwork);
+    const ip = pod?.status?.podIP;
+    if (ip === undefined) continue;
+    const { protocol, port } = new URL(url);
+    const number = port || (protocol === "https:" ? 443 : 80);
+    routes.set(url, `${protocol}//${ip.includes(":") ? `[${ip}]` : ip}:${number}`);
+  }
+  return routes;
+}
+
+/** The pods of the cluster's namespace that have this address or DNS name. */
+async function podsAt(
+  host: string,
+  { metadata: { namespace }, status }: EtcdCluster,
+  { api, signal }: ObserveContext,
+): Promise<readonly Pod[]> {
+  const list = async (fieldSelector: string): Promise<readonly Pod[]> =>
+    (await api.list<Pod>(resources.pods, { namespace, fieldSelector, signal })).items;
+  if (isIP(host)) return list(`status.podIP=${host}`);
+  const [name, service, ...rest] = host.replace(/\.$/, "").split(".");
+  const domain = status?.clusterDomain ?? clusterDomainDefault;
+  const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.${domain}`];
+  if (!endings.includes(rest.join("."))) return [];
+  return (await list(`metadata.name=${name}`)).filter(({ spec }) => spec?.subdomain === service);
+}
+
+export const noRouteText = ({ metadata: { namespace } }: EtcdCluster): string =>
+  `with --untrusted-namespaces, the operator dials only a running pod of this namespace without hostNetwork, named by its IP address or as POD.SERVICE.${namespace}.svc`;

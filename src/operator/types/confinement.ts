@@ -1,0 +1,32 @@
+/** What --untrusted-namespaces allows. See src/operator/DESIGN.md#untrusted-namespaces. */
+import type { IssuerRef } from "./tls.ts";
+
+/** Where this is undefined, everything is allowed. */
+export interface Confinement {
+  /** A ClusterIssuer's name, or `Kind.group/name` for an external issuer. */
+  readonly clusterIssuers: readonly string[];
+  readonly serviceTypes: readonly string[];
+}
+
+/** The operator cannot tell whether an external kind is namespaced, so each such issuer must be listed. */
+export function issuerRefusal(
+  confinement: Confinement | undefined,
+  issuer: IssuerRef | undefined,
+): string | undefined {
+  if (confinement === undefined || issuer === undefined) return undefined;
+  const kind = `${issuer.kind || "Issuer"}.${issuer.group || "cert-manager.io"}`;
+  if (kind === "Issuer.cert-manager.io") return undefined;
+  const full = `${kind}/${issuer.name}`;
+  const entry = kind === "ClusterIssuer.cert-manager.io" ? issuer.name : full;
+  if (confinement.clusterIssuers.some((it) => it === entry || it === full)) return undefined;
+  return `name an Issuer of this namespace in the cluster's spec.tls, or have ${entry} added to the operator's --allowed-cluster-issuers: it writes no Certificate for ${full}`;
+}
+
+export function serviceTypeRefusal(
+  confinement: Confinement | undefined,
+  type = "ClusterIP",
+): string | undefined {
+  if (confinement === undefined || ["ClusterIP", ...confinement.serviceTypes].includes(type))
+    return undefined;
+  return `set type to ClusterIP, or have ${type} added to the operator's --allowed-service-types`;
+}
