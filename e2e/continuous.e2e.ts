@@ -7,13 +7,16 @@ import { generateIdentity } from "age-encryption";
 import {
   Backups,
   destroyAll,
+  execute,
   killProcess,
   kubectl,
+  kubectlQuoin,
   on,
   processOf,
   Restores,
   TestCluster,
   TestS3,
+  until,
   useNamespace,
   Writers,
 } from "./rig/index.ts";
@@ -56,6 +59,52 @@ async function assertUnbroken(): Promise<void> {
   const archive = await backups.archived("all");
   assert.deepEqual([archive.history, archive.gaps ?? []], [history, []]);
 }
+
+async function listedCluster(): Promise<string> {
+  const lines = (await execute([kubectlQuoin, "status", "-A"])).split("\n");
+  return lines.find((it) => it.startsWith(`${namespace}/orders `)) ?? "";
+}
+
+test(
+  "an archiver that a quota refuses shows in both lists, and the field in its message ends that",
+  on(cluster, async () => {
+    const patch = (spec: object): Promise<string> =>
+      backups.kubectl(
+        "patch",
+        "etcdbackupschedule/all",
+        "--type=merge",
+        "-p",
+        JSON.stringify({ spec }),
+      );
+    await patch({ rpoSeconds: null });
+    await backups.archiveShows("all", "a verified base", (it) => it.verifiedBaseTime !== undefined);
+    await backups.kubectl("create", "quota", "lim", "--hard=limits.memory=20Gi");
+    try {
+      // Admission enforces a quota only once it has a status.
+      await until("the quota's status", async () =>
+        (await backups.kubectl("get", "quota/lim", "-o=jsonpath={.status.used}")).includes(
+          "memory",
+        ),
+      );
+      await backups.kubectl("delete", "pod", (await backups.archiver("all")).metadata.name);
+      await backups.readiness("all", "False ArchiverStuck");
+      const table = await backups.kubectl("get", "etcdbackupschedule", "-o=wide");
+      assert.match(table, /False +ArchiverStuck .*limits.memory.*spec.job.resources/);
+      assert.match(await listedCluster(), /all:ArchiverStuck +\d/);
+      await patch({
+        job: {
+          resources: { requests: { cpu: "50m", memory: "128Mi" }, limits: { memory: "2Gi" } },
+        },
+      });
+      await assertUnbroken();
+      await backups.readiness("all", "True UpToDate");
+      assert.doesNotMatch(await listedCluster(), /all:/);
+    } finally {
+      await backups.kubectl("delete", "quota", "lim");
+      await patch({ rpoSeconds: 30 });
+    }
+  }),
+);
 
 test(
   "a killed archiver and a rolling restart leave no gap",

@@ -672,6 +672,7 @@ spec:
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="BackupReady")].reason'}
         - {name: Last-Success, type: date, jsonPath: .status.lastSuccessfulTime}
         - {name: Last-Verified, type: date, jsonPath: .status.lastVerifiedTime}
+        - {name: Archive, type: string, jsonPath: '.status.conditions[?(@.type=="Archiving")].reason'}
         - {name: Archived, type: date, priority: 1, jsonPath: .status.archive.completeTime}
         - {name: Failures, type: integer, priority: 1, jsonPath: .status.consecutiveFailures}
         - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="BackupReady")].message'}
@@ -1590,6 +1591,7 @@ spec:
                       format: date-time
                     lagSeconds: {type: integer, format: int64, description: "The age of completeTime. It is absent while the cluster is hibernated."}
                     lastRevision: {type: integer, format: int64}
+                    verifiedBaseTime: {type: string, format: date-time, description: "The time of this history's newest verified base. An archiver before 0.11 does not report it."}
                     gaps:
                       description: The newest five times that cannot be restored, newest first.
                       type: array

@@ -77,6 +77,8 @@ export interface ArchiverStatus {
    */
   readonly completeTime?: string;
   readonly lastRevision?: number;
+  /** The time of the newest verified base of `history`. */
+  readonly verifiedBaseTime?: string;
   /** The newest five, newest first. */
   readonly gaps?: readonly Gap[];
   readonly proven?: ProvenWindow;

@@ -127,7 +127,14 @@ const cases: Record<string, Case> = {
       },
     ],
   },
-  QuoinBackupNotReady: byValue(60, one(`quoin_backup_ready{${schedule}}`), 0, 1),
+  QuoinBackupNotReady: {
+    minute: 60,
+    bad: { [`quoin_backup_ready{${schedule}}`]: 0 },
+    good: [
+      { [`quoin_backup_ready{${schedule}}`]: 1 },
+      { [`quoin_backup_ready{${schedule}}`]: 0, ...archive({ up: 0 }) },
+    ],
+  },
   QuoinBackupFailing: byValue(1, one(`quoin_backup_consecutive_failures{${schedule}}`), 2, 1),
   QuoinBackupDamaged: byValue(1, one(`quoin_backup_damaged{${schedule}}`), 1, 0),
   QuoinBackupCheckFailing: byValue(15, one(`quoin_backup_check_failing{${schedule}}`), 1, 0),

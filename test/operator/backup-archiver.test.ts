@@ -286,7 +286,25 @@ test("the objective counts from the archive, and from a backup when that is newe
   const stale = reporting(report({ completeTime: before(8000) }), { rpoSeconds: 7200 });
   assert.equal(told(planSchedule(stale).status, "BackupReady"), "False RPOExceeded");
   const backups = [done("one", 1, "verified")];
-  assert.equal(told(planSchedule({ ...stale, backups }).status, "BackupReady"), "True UpToDate");
+  assert.equal(told(planSchedule({ ...stale, backups }).status, "BackupReady"), "False Lagging");
+});
+
+test("a schedule whose archive has stopped is not up to date, however new its backup is", () => {
+  const backups = [done("one", 1, "verified")];
+  const ready = (o: ObservedSchedule) =>
+    told(planSchedule({ ...o, backups }).status, "BackupReady");
+  const conditions = [{ type: "ReplicaFailure", status: "True", message: "failed quota" }];
+  const deployment = { ...buildArchiver(order()), status: { conditions } };
+  const running = reporting(report());
+  const later = (o: ObservedSchedule) => ({ ...following(running, o), nowMs: nowMs + 100_000 });
+  for (const spec of [{}, { rpoSeconds: 7200 }]) {
+    assert.equal(ready(following(running, observed(spec, { deployment }))), "False ArchiverStuck");
+    assert.equal(ready(later(observed(spec))), "False Starting");
+    assert.equal(ready(later(reporting(undefined, spec))), "False NoReport");
+  }
+  assert.equal(ready(following(running, observed())), "True UpToDate", "a short restart");
+  assert.equal(ready(reporting({ state: "TakingBase" })), "True TakingBase");
+  assert.equal(ready(observed({ suspend: true, rpoSeconds: 7200 })), "True Suspended");
 });
 
 test("a new archiver takes completeTime back only if the archive has less", () => {

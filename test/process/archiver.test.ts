@@ -240,6 +240,7 @@ test("an idle cluster gets empty segments with doubling pauses", async () => {
   const status = await archiver.complete();
   assert.ok(status.completeTime! >= status.lastRestorableTime!);
   assert.equal(status.unproven, "NoDrill");
+  assert.equal(status.verifiedBaseTime, status.firstRestorableTime);
 });
 
 test("with TLS, a password and only a public key; certificates are renewed, the password changes", async () => {

@@ -15,8 +15,10 @@
         description: If the cluster were lost now, all later writes would be lost. That state and earlier backups can still be restored.
         runbook: rpo-exceeded.md
     - alert: QuoinBackupNotReady
+      # A stopped archive ends BackupReady too, and has its own alerts.
       expr: |-
         max by (namespace, cluster, schedule) (quoin_backup_ready) == 0
+          unless on (namespace, cluster, schedule) quoin_backup_archive_up == 0
           unless on (namespace, cluster) label_replace(quoin_cluster_hibernated == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_standby == 1, "cluster", "$1", "name", "(.*)")
           unless on (namespace, cluster) label_replace(quoin_cluster_closed == 1, "cluster", "$1", "name", "(.*)")

@@ -47,6 +47,7 @@ export function statusOf(
     ...(lastRestorableTime && { lastRestorableTime }),
     ...(lastRestorableTime && completeMs !== undefined && { completeTime: timeOf(completeMs) }),
     ...(lastRevision && { lastRevision }),
+    ...(upkeep.verifiedBaseMs && { verifiedBaseTime: timeOf(upkeep.verifiedBaseMs) }),
     ...(gaps.length > 0 && { gaps: gaps.slice(-gapsMax).reverse() }),
     ...(proven && { proven }),
     ...(proofProblem && { proofProblem }),

@@ -50,6 +50,8 @@ export class Upkeep {
   timeLine: TimeLine | undefined;
   /** Every write of this cluster before this time can be restored, as of the last round. */
   completeMs: number | undefined;
+  /** The time of the newest verified base of `history`. */
+  verifiedBaseMs: number | undefined;
   /** The history whose newest log can be restored. */
   restorable: string | undefined;
   problem: string | undefined;
@@ -229,6 +231,7 @@ export class Upkeep {
     const own = histories.find((it) => it.id === id);
     this.history = id;
     this.completeMs = own && completeMsOf(own, histories);
+    this.verifiedBaseMs = own?.bases.findLast(({ manifest }) => manifest.verified)?.timeMs;
     const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
     // While clocks disagree, the log may take long to reach the base's time.
     const isRestorable = window !== undefined && (isOpen(window) || clocks.problem !== undefined);

@@ -37,6 +37,7 @@ const backupReady = ["BackupReady"] as const;
 const intact = ["BackupsIntact"] as const;
 const copied = ["Copied"] as const;
 const archiving = ["Archiving"] as const;
+const archiveState = [...backupReady, ...archiving] as const;
 const unscheduled = ["BackupReady", "Ready"] as const;
 const unarchived = [...unscheduled, ...archiving] as const;
 
@@ -261,8 +262,8 @@ export const reasons = {
     LastBackupFailed: { on: backupReady, runbook: "last-backup-failed" },
     NeverBackedUp: { on: backupReady, runbook: "never-backed-up" },
     RPOExceeded: { on: backupReady, runbook: "rpo-exceeded" },
-    HandedOver: { on: [...backupReady, ...archiving] },
-    Suspended: { on: [...backupReady, ...archiving], runbook: "backup-suspended" },
+    HandedOver: { on: archiveState },
+    Suspended: { on: archiveState, runbook: "backup-suspended" },
 
     Intact: { on: intact },
     NotCheckedYet: { on: intact },
@@ -277,15 +278,15 @@ export const reasons = {
 
     LogArchived: { on: archiving },
     Hibernated: { on: archiving },
-    Starting: { on: archiving },
-    TakingBase: { on: archiving },
-    ArchiverFailing: { on: archiving, runbook: "archive-stopped" },
-    ArchiverRefused: { on: archiving, runbook: "archive-stopped" },
-    ArchiverStuck: { on: archiving, runbook: "archive-stopped" },
-    ImageTooOld: { on: archiving, runbook: "archive-stopped" },
-    Lagging: { on: archiving, runbook: "archive-stopped" },
-    MembersTooOld: { on: archiving, runbook: "archive-stopped" },
-    NoReport: { on: archiving, runbook: "archive-stopped" },
+    Starting: { on: archiveState },
+    TakingBase: { on: archiveState },
+    ArchiverFailing: { on: archiveState, runbook: "archive-stopped" },
+    ArchiverRefused: { on: archiveState, runbook: "archive-stopped" },
+    ArchiverStuck: { on: archiveState, runbook: "archive-stopped" },
+    ImageTooOld: { on: archiveState, runbook: "archive-stopped" },
+    Lagging: { on: archiveState, runbook: "archive-stopped" },
+    MembersTooOld: { on: archiveState, runbook: "archive-stopped" },
+    NoReport: { on: archiveState, runbook: "archive-stopped" },
 
     ArchiveGap: { on: event, runbook: "archive-gap" },
     ProofFailed: { on: event, runbook: "proof-failed" },

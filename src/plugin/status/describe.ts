@@ -12,6 +12,7 @@ import {
 import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
 import { describeAbandoned, describeHandover } from "./handover.ts";
+import { describeProblems, scheduleProblems } from "./problems.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */
@@ -27,7 +28,7 @@ export interface ClusterView {
 const isSuspect = ({ metadata }: EtcdBackup, schedules: readonly EtcdBackupSchedule[]): boolean =>
   schedules.some(({ status }) => status?.suspectBackups?.includes(metadata.name));
 
-/** When the newest verified backup was completed. */
+/** When the newest verified backup was completed. An archive's bases count too. */
 export function lastVerified(
   backups: readonly EtcdBackup[],
   schedules: readonly EtcdBackupSchedule[],
@@ -37,6 +38,10 @@ export function lastVerified(
       .filter((it) => !isSuspect(it, schedules))
       .map(({ status: it }) => (it?.verified ? it.completionTime : undefined)),
     ...schedules.map(({ status: it }) => it?.lastVerifiedTime),
+    // An archiver does not learn which base a check has found damaged.
+    ...schedules.map(({ status: it }) =>
+      it?.reverify?.damaged ? undefined : it?.archive?.verifiedBaseTime,
+    ),
   ]
     .filter((time) => time !== undefined)
     .sort()
@@ -50,7 +55,7 @@ const restoresShown = 3;
 export function describeCluster(view: ClusterView, nowMs: number): string {
   const { cluster } = view;
   const sections = [
-    summary(cluster, nowMs),
+    summary(cluster, nowMs) + describeProblems(cluster),
     members(cluster),
     services(cluster),
     describeImport(cluster),
@@ -114,16 +119,13 @@ function quota(status: EtcdCluster["status"]): string {
 }
 
 function conditions(all: readonly Condition[], nowMs: number): string {
-  const problem = all.find(({ type, status }) => type === "Degraded" && status === "True");
-  const runbook = problem && runbookOf("cluster", problem.reason);
-  const page = runbook === undefined ? "" : `  what to do   ${runbook}\n`;
   // These two repeat what Ready says.
   const shown = all.filter(({ type }) => type !== "Reconciling" && type !== "Stalled");
   const lines = shown.map(({ type, status, reason, message, lastTransitionTime }) => {
     const since = `${status} ${reason}, for ${age(lastTransitionTime, nowMs)}`;
     return `  ${type.padEnd(12)} ${since}${message === "" ? "" : `: ${message}`}\n`;
   });
-  return lines.join("") + page;
+  return lines.join("");
 }
 
 function members({ status }: EtcdCluster): string {
@@ -220,29 +222,25 @@ function consentOf(
   ].join("\n");
 }
 
-/** A check that cannot run leaves its condition Unknown. The other conditions repeat BackupReady. */
-const isProblem = ({ type, status, reason }: Condition<"schedule">): boolean =>
-  ["BackupReady", "BackupsIntact", "Copied", "Archiving"].includes(type) &&
-  (status === "False" || reason === "CheckFailed" || reason === "CheckRefused");
-
 function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
   if (all.length === 0) return "";
-  const rows = all.map(({ metadata, spec, status }) => {
+  const rows = all.map((schedule) => {
+    const { metadata, spec, status } = schedule;
     const ready = status?.conditions?.find(({ type }) => type === "BackupReady");
     return [
       metadata.name,
       spec.schedule,
       spec.suspend ? "suspended" : age(status?.lastScheduleTime, nowMs),
-      age(status?.lastVerifiedTime, nowMs),
+      age(lastVerified([], [schedule]), nowMs),
       spec.rpoSeconds === undefined ? undefined : ago(spec.rpoSeconds),
       ready === undefined ? undefined : `${ready.status} ${ready.reason}`,
     ];
   });
   const list = table(["SCHEDULE", "CRON", "LAST RUN", "LAST VERIFIED", "RPO", "READY"], rows);
-  const problems = all.flatMap(({ metadata, status }) =>
-    (status?.conditions ?? []).filter(isProblem).map(({ reason, message }) => {
+  const problems = all.flatMap((schedule) =>
+    scheduleProblems(schedule).map(({ reason, message }) => {
       const runbook = runbookOf("schedule", reason);
-      return `  ${metadata.name}: ${message}${runbook === undefined ? "" : ` (${runbook})`}\n`;
+      return `  ${schedule.metadata.name}: ${message}${runbook === undefined ? "" : ` (${runbook})`}\n`;
     }),
   );
   return list + problems.join("");

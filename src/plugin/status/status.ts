@@ -15,7 +15,7 @@ import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { isSeen } from "../spec-changes.ts";
 import { type ClusterView, describeCluster, lastVerified } from "./describe.ts";
-import { isSuperseded } from "./handover.ts";
+import { problemReasons } from "./problems.ts";
 import { age, jsonLine, table } from "./table.ts";
 import { watch } from "./watch.ts";
 
@@ -112,14 +112,12 @@ function listClusters(
   const head = ["NAME", "READY", "AVAILABLE", "DOING", "PROBLEM", "LAST VERIFIED BACKUP"];
   const rows = views.map(({ cluster, backups, schedules }) => {
     const { metadata, spec, status: now } = cluster;
-    const degraded = conditionOf(cluster, "Degraded");
-    const problem = degraded?.status === "True" ? degraded.reason : undefined;
     return [
       namespace === undefined ? `${metadata.namespace}/${metadata.name}` : metadata.name,
       `${now?.readyReplicas ?? 0}/${spec.replicas}`,
       conditionOf(cluster, "Available")?.status,
       conditionOf(cluster, "Progressing")?.reason,
-      isSuperseded(cluster) ? "Superseded" : problem,
+      problemReasons(cluster, schedules),
       age(lastVerified(backups, schedules), nowMs),
     ];
   });

@@ -2,16 +2,40 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { api, applyObject, condition, edit, etcd, getCluster, make, noElection, owned, passOver, settled, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import {
+  api,
+  applyObject,
+  condition,
+  edit,
+  etcd,
+  getCluster,
+  make,
+  noElection,
+  owned,
+  passOver,
+  settled,
+  skip,
+  startOperator,
+} from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { conditionOf, resources, type Service } from "../../../src/operator/types/index.ts";
 import "../rig/server.ts";
 
 const confined = [noElection, "--untrusted-namespaces", "--allowed-service-types=NodePort"];
 
-async function putPod(place: string, podIP: string, phase = "Running", hostNetwork = false): Promise<void> {
+async function putPod(
+  place: string,
+  podIP: string,
+  phase = "Running",
+  hostNetwork = false,
+): Promise<void> {
   const [namespace = "", name = ""] = place.split("/");
-  const spec = { hostNetwork, hostname: name, subdomain: "old", containers: [{ name: "a", image: "a" }] };
+  const spec = {
+    hostNetwork,
+    hostname: name,
+    subdomain: "old",
+    containers: [{ name: "a", image: "a" }],
+  };
   await applyObject({ apiVersion: "v1", kind: "Pod", metadata: { namespace, name }, spec });
   const status = { phase, podIP, podIPs: [{ ip: podIP }] };
   await api.patch({ ...resources.pods, subresource: "status" }, namespace, name, { status });
@@ -52,13 +76,18 @@ test("an import dials only the addresses of its namespace's running pods", { ski
   await api.delete(resources.etcdClusters, "default", "confined");
 });
 
-test("an unlisted Service type stays where it is, and is given to no other Service", { skip }, async () => {
+test("an unlisted Service type stays where it is, and is given to no other Service", {
+  skip,
+}, async () => {
   const name = "exposed";
   const types = async (): Promise<unknown[]> =>
     (await owned<Service>(resources.services, name)).map(({ spec }) => spec?.type).sort();
   {
     await using _trusting = startOperator([noElection]);
-    await api.create(resources.etcdClusters, make(name, { clientService: { type: "LoadBalancer" } }));
+    await api.create(
+      resources.etcdClusters,
+      make(name, { clientService: { type: "LoadBalancer" } }),
+    );
     await settled(name, 1);
   }
   await using _operator = startOperator(confined);

@@ -32,6 +32,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     lastRestorableTime: timeOf(lastRestorableTime),
     completeTime: timeOf(completeTime),
     lastRevision: Number.isSafeInteger(lastRevision) ? lastRevision : undefined,
+    verifiedBaseTime: timeOf(logged["verifiedBaseTime"]),
     gaps: validGaps.length > 0 ? validGaps : undefined,
     proven: provenOf(fieldsOf(proven)),
     proofProblem: textOf(proofProblem, textMax),

@@ -209,7 +209,9 @@ function health(o: ObservedSchedule, archive: ArchiveStatus = {}): Verdict {
 function podTrouble({ archiver: { deployment, pod } = {} }: ObservedSchedule): Verdict | undefined {
   if (pod === undefined) {
     const failure = deployment?.status?.conditions?.find((it) => it.type === "ReplicaFailure");
-    return failure && ["ArchiverStuck", `the archiver gets no pod: ${failure.message}`];
+    const advice =
+      "If a quota or a LimitRange refuses it, set spec.job.resources, or spec.continuous.resources for the archiver alone";
+    return failure && ["ArchiverStuck", `the archiver gets no pod: ${failure.message}. ${advice}`];
   }
   const { exit, stuck, isSettled } = pod;
   if (exit?.outcome !== "Failed" || exit.reason === "Interrupted" || isSettled)

@@ -108,7 +108,8 @@ export function buildScheduleStatus(
   const lastScheduleTime = scheduled === undefined ? old.lastScheduleTime : String(scheduled);
   const success = s.newestSuccess?.status;
   const verifiedTime = s.newest === undefined ? undefined : timeText(startOf(s.newest));
-  const { isTrue, reason, message } = readiness(o, s, problem ?? unscheduled(cronJob));
+  const ofBackups = readiness(o, s, problem ?? unscheduled(cronJob));
+  const { isTrue, reason, message } = withArchive(o, ofBackups, parts);
   const text = {
     type: "BackupReady",
     status: isTrue ? "True" : "False",
@@ -211,6 +212,20 @@ function readiness(
     return no("LastBackupFailed", `${has}${notes}`);
   if (rpoSeconds === undefined && suspend === true) return no("Suspended", `${has}${notes}`);
   return { isTrue: true, reason: "UpToDate", message: `${has}${notes}` };
+}
+
+/** A schedule is up to date only while its archive is. A problem of the backups comes first. */
+function withArchive(o: ObservedSchedule, ready: Readiness, parts: readonly PartPlan[]): Readiness {
+  const archiving = parts.map((it) => it.condition).find((it) => it?.type === "Archiving");
+  if (ready.reason !== "UpToDate" || !archiving || !o.schedule.spec.continuous) return ready;
+  const { status, reason } = archiving;
+  // ClusterNotReady gets here only during an import, which has no archive yet.
+  if (reason === "LogArchived" || reason === "Hibernated" || reason === "ClusterNotReady")
+    return ready;
+  // Unknown with a lag means that the archive is behind. Without one, it has not begun.
+  const isFirstStart = status === "Unknown" && archiveStatus(o)?.lagSeconds === undefined;
+  const isTrue = isFirstStart || reason === "Suspended" || reason === "HandedOver";
+  return { isTrue, reason, message: `${archiving.message}. ${ready.message}` };
 }
 
 /** Only a note, because `kubectl edit` may have removed the field, and a backup without it beats none. */

@@ -1,0 +1,62 @@
+/** Collects the problems of a cluster and of its schedules, for both forms of `kubectl quoin status`. */
+import {
+  type Condition,
+  conditionOf,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  hasReason,
+  type Problem,
+  type Reason,
+  runbookOf,
+} from "../../operator/types/index.ts";
+import { row } from "./archive.ts";
+import { isSuperseded } from "./handover.ts";
+
+interface ShownProblem extends Problem<Reason<"cluster">> {
+  readonly severity?: string;
+}
+
+/** The worst first. An older operator or definition has no list, so Degraded stands in. */
+function clusterProblems(cluster: EtcdCluster): readonly ShownProblem[] {
+  const degraded = conditionOf(cluster, "Degraded");
+  return cluster.status?.problems ?? (degraded?.status === "True" ? [degraded] : []);
+}
+
+/** A check that cannot run leaves its condition Unknown. The other conditions repeat BackupReady. */
+const isProblem = (it: Condition<"schedule">): boolean =>
+  ["BackupReady", "BackupsIntact", "Copied", "Archiving"].includes(it.type) &&
+  (it.status === "False" || hasReason(it, "CheckFailed", "CheckRefused", "NoReport"));
+
+/** One condition for each reason, since BackupReady repeats that of Archiving. */
+export const scheduleProblems = ({ status }: EtcdBackupSchedule): Condition<"schedule">[] =>
+  (status?.conditions ?? [])
+    .filter(isProblem)
+    .filter((it, i, all) => all.findIndex(({ reason }) => reason === it.reason) === i);
+
+/** For the column PROBLEM. It leaves out a schedule that only rests with its cluster. */
+export function problemReasons(
+  cluster: EtcdCluster,
+  schedules: readonly EtcdBackupSchedule[],
+): string | undefined {
+  const reasons = new Set([
+    ...(isSuperseded(cluster) ? ["Superseded"] : []),
+    ...clusterProblems(cluster).flatMap(({ reason }) =>
+      reason === "SuccessorFound" ? [] : reason,
+    ),
+    ...schedules.flatMap((schedule) =>
+      scheduleProblems(schedule)
+        .filter((it) => !hasReason(it, "Hibernated", "HandedOver", "ClusterNotReady"))
+        .map(({ reason }) => `${schedule.metadata.name}:${reason}`),
+    ),
+  ]);
+  return [...reasons].join() || undefined;
+}
+
+/** Follows the conditions, which have shown Degraded already. */
+export const describeProblems = (cluster: EtcdCluster): string =>
+  clusterProblems(cluster)
+    .map(({ severity, reason, message }) => {
+      const line = severity ? row(severity.toUpperCase(), `${reason}: ${message}`) : "";
+      return line + row("what to do", runbookOf("cluster", reason));
+    })
+    .join("");
