@@ -1,5 +1,7 @@
 /** Helpers for the tests of sick members, other storage and zones. */
+import { LastAnswers } from "../../../src/operator/cluster/last-answers.ts";
 import type { ConditionType, EtcdClusterSpec } from "../../../src/operator/types/index.ts";
+import { votersOf } from "../losses.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";
 
@@ -8,6 +10,18 @@ export function formed(spec: Partial<EtcdClusterSpec> = {}): World {
   const world = new World("a", { replicas: 3, storage: { size: "1Gi" }, ...spec });
   run(world, [], 400);
   return world;
+}
+
+/** Puts the voters, the leader first, on nodes such as "a1", whose letter is the zone. That of "?1" is unknown. */
+export function place(world: World, nodes: readonly string[], hasOthers = true): string[] {
+  const names = votersOf(world);
+  for (const [i, name] of names.entries()) world.nodeOf.set(name, nodes[i] ?? "");
+  const known = [...world.nodeOf].filter(([, node]) => !node.startsWith("?"));
+  const zones = new Map(known.map(([name, node]) => [name, node.charAt(0)]));
+  world.nodes = { zones, hasOtherZone: hasOthers, hasOtherNode: hasOthers };
+  world.sightings = new LastAnswers();
+  run(world);
+  return names;
 }
 
 /** Lets the operator work, then the time pass, and the operator work again. Returns the steps. */

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LastAnswers } from "../../../src/operator/cluster/last-answers.ts";
 import { NodeReader } from "../../../src/operator/cluster/observe/index.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
 import type { EtcdClusterSpec } from "../../../src/operator/types/index.ts";
@@ -10,18 +9,7 @@ import { harm, votersOf } from "../losses.ts";
 import { ManualClock } from "../manual-clock.ts";
 import { run } from "../story.ts";
 import type { World } from "../world.ts";
-import { after, formed, makeOlder, told } from "./rig.ts";
-
-/** Puts the voters, the leader first, on nodes such as "a1", whose letter is the zone. */
-function place(world: World, nodes: readonly string[], hasOthers = true): string[] {
-  const names = votersOf(world);
-  for (const [i, name] of names.entries()) world.nodeOf.set(name, nodes[i] ?? "");
-  const zones = new Map([...world.nodeOf].map(([name, node]) => [name, node.charAt(0)]));
-  world.nodes = { zones, hasOtherZone: hasOthers, hasOtherNode: hasOthers };
-  world.sightings = new LastAnswers();
-  run(world);
-  return names;
-}
+import { after, formed, makeOlder, place, told } from "./rig.ts";
 
 const templates = (world: World): string[] =>
   [...world.sets.values()].map(({ template }) => JSON.stringify(template));
@@ -43,16 +31,32 @@ test("only new clusters without a placement of their own prefer other zones", ()
 });
 
 test("a successor is placed as if the member that it replaces had left", () => {
-  const world = formed();
-  world.podsMax = 3;
-  world.edit({ storage: { size: "1Gi", storageClassName: "fast" } });
-  run(world);
-  const { replacing, joining = "" } = world.cluster.status ?? {};
-  const { affinity, topologySpreadConstraints } = world.sets.get(joining)?.template ?? {};
-  const [term] = affinity?.podAntiAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
-  const others = [{ key: "quoin.dev/member", operator: "NotIn", values: [replacing?.member] }];
-  assert.deepEqual(term?.podAffinityTerm.labelSelector?.matchExpressions, others);
-  assert.deepEqual(topologySpreadConstraints?.[0]?.labelSelector?.matchExpressions, others);
+  const labelSelector = { matchLabels: { "quoin.dev/cluster": "a" } };
+  const own = { weight: 1, podAffinityTerm: { topologyKey: "rack", labelSelector } };
+  const pod = {
+    affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [own] } },
+    topologySpreadConstraints: [
+      { maxSkew: 1, topologyKey: "rack", whenUnsatisfiable: "DoNotSchedule", labelSelector },
+    ],
+  };
+  const causes: ((world: World) => void)[] = [
+    (world) => world.edit({ storage: { size: "1Gi", storageClassName: "fast" } }),
+    (world) => harm(world, "leader", "volume-deleted"),
+  ];
+  for (const cause of causes) {
+    for (const world of [formed(), formed({ pod })]) {
+      world.podsMax = 3;
+      cause(world);
+      run(world);
+      const { replacing, joining = "" } = world.cluster.status ?? {};
+      const { affinity, topologySpreadConstraints } = world.sets.get(joining)?.template ?? {};
+      const [term] =
+        affinity?.podAntiAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
+      const others = [{ key: "quoin.dev/member", operator: "NotIn", values: [replacing?.member] }];
+      assert.deepEqual(term?.podAffinityTerm.labelSelector?.matchExpressions, others);
+      assert.deepEqual(topologySpreadConstraints?.[0]?.labelSelector?.matchExpressions, others);
+    }
+  }
 });
 
 test("a majority in one zone or on one node is a condition, unless there is no other", () => {
@@ -116,10 +120,10 @@ test("NodeReader prefers a pod's label, asks once in five minutes, and bears a r
     { name: "m3", pod: { ...pod, node: "n2" } },
   ];
   const clock = new ManualClock();
-  let [requests, isAllowed] = [0, false];
+  let [requests, status] = [0, 403];
   const list = async <T>() => {
     requests += 1;
-    if (!isAllowed) throw new KubeError(403, "Forbidden", "cannot list nodes");
+    if (status !== 200) throw new KubeError(status, "Refused", "cannot list nodes");
     const metadata = { name: "n2", labels: { "topology.kubernetes.io/zone": "b" } };
     return { resourceVersion: "1", items: [{ metadata } as T] };
   };
@@ -132,8 +136,11 @@ test("NodeReader prefers a pod's label, asks once in five minutes, and bears a r
     [[...refused.zones.values()], refused.hasOtherZone, requests],
     [["a", "a"], undefined, 2],
   );
-  isAllowed = true;
+  assert.equal(refused.failure, undefined);
   clock.advance(300_000);
+  status = 429;
+  assert.match((await read()).failure ?? "", /m3 .*node n2/);
+  status = 200;
   const allowed = await read();
   assert.deepEqual([[...allowed.zones.values()], allowed.hasOtherZone], [["a", "a", "b"], true]);
 });

@@ -15,15 +15,16 @@ run
   = members a-m2*
 harm a-m2 volume-deleted
 run
+  latch replacing=a-m2(VolumeDeleted)
   apply PodDisruptionBudget a minAvailable=2
-  latch joining=a-m46
-  create PersistentVolumeClaim data-a-m46
-  memberAdd a-m46
-  volume data-a-m46 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m46=http://a-m46-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m46
-  memberPromote a-m46
-  latch replacing=a-m2(VolumeDeleted) removing=a-m2
-  moveLeader a-m2 -> a-m46
+  latch joining=a-m48
+  create PersistentVolumeClaim data-a-m48
+  memberAdd a-m48
+  volume data-a-m48 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m48=http://a-m48-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m48
+  memberPromote a-m48
+  latch removing=a-m2
+  moveLeader a-m2 -> a-m48
   memberRemove a-m2
   apply PodDisruptionBudget a minAvailable=1
   delete StatefulSet a-m2
@@ -31,31 +32,31 @@ run
   latch replacing=-
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m46*
+  = members a-m48*
 # With automatic repair turned off, the user saves the data by scaling up.
 edit {repair: {automatic: false}}
 harm leader volume-deleted
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(MemberLost) Ready
-  = members a-m46*
-  = member a-m46 is lost: its volume data-a-m46 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true: then a new member takes its place
+  = members a-m48*
+  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true: then a new member takes its place
 edit {replicas: 3}
 run
   apply PodDisruptionBudget a minAvailable=2
-  latch joining=a-m102
-  create PersistentVolumeClaim data-a-m102
-  memberAdd a-m102
-  volume data-a-m102 joinOrder a-m102=http://a-m102-0.a-peer.ns.svc:2380,a-m46=http://a-m46-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m102
-  memberPromote a-m102
+  latch joining=a-m104
+  create PersistentVolumeClaim data-a-m104
+  memberAdd a-m104
+  volume data-a-m104 joinOrder a-m104=http://a-m104-0.a-peer.ns.svc:2380,a-m48=http://a-m48-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m104
+  memberPromote a-m104
   latch joining=-
-  latch joining=a-m124
-  create PersistentVolumeClaim data-a-m124
-  memberAdd a-m124
-  volume data-a-m124 joinOrder a-m102=http://a-m102-0.a-peer.ns.svc:2380,a-m124=http://a-m124-0.a-peer.ns.svc:2380,a-m46=http://a-m46-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m124
-  memberPromote a-m124
+  latch joining=a-m126
+  create PersistentVolumeClaim data-a-m126
+  memberAdd a-m126
+  volume data-a-m126 joinOrder a-m104=http://a-m104-0.a-peer.ns.svc:2380,a-m126=http://a-m126-0.a-peer.ns.svc:2380,a-m48=http://a-m48-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m126
+  memberPromote a-m126
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(MemberLost) Ready
-  = members a-m102 a-m124 a-m46*
-  = member a-m46 is lost: its volume data-a-m46 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id53): then a new member takes its place
+  = members a-m104 a-m126 a-m48*
+  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id55): then a new member takes its place

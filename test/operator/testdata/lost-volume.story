@@ -45,15 +45,16 @@ run
 # Deleted while its pod runs: another member gets its data first, then the leadership moves, then it goes.
 harm a-m36 volume-deleted
 run
+  latch replacing=a-m36(VolumeDeleted)
   apply PodDisruptionBudget a minAvailable=3
-  latch joining=a-m132
-  create PersistentVolumeClaim data-a-m132
-  memberAdd a-m132
-  volume data-a-m132 joinOrder a-m132=http://a-m132-0.a-peer.ns.svc:2380,a-m36=http://a-m36-0.a-peer.ns.svc:2380,a-m54=http://a-m54-0.a-peer.ns.svc:2380,a-m98=http://a-m98-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m132
-  memberPromote a-m132
-  latch replacing=a-m36(VolumeDeleted) removing=a-m36
-  moveLeader a-m36 -> a-m132
+  latch joining=a-m134
+  create PersistentVolumeClaim data-a-m134
+  memberAdd a-m134
+  volume data-a-m134 joinOrder a-m134=http://a-m134-0.a-peer.ns.svc:2380,a-m36=http://a-m36-0.a-peer.ns.svc:2380,a-m54=http://a-m54-0.a-peer.ns.svc:2380,a-m98=http://a-m98-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m134
+  memberPromote a-m134
+  latch removing=a-m36
+  moveLeader a-m36 -> a-m134
   memberRemove a-m36
   apply PodDisruptionBudget a minAvailable=2
   delete StatefulSet a-m36
@@ -61,4 +62,4 @@ run
   latch replacing=-
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m132* a-m54 a-m98
+  = members a-m134* a-m54 a-m98

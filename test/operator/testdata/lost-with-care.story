@@ -31,42 +31,43 @@ run
 harm a-m36 volume-deleted
 harm a-m54 node-off 60
 run
+  latch replacing=a-m36(VolumeDeleted)
   apply PodDisruptionBudget a minAvailable=3
-  latch joining=a-m90
-  create PersistentVolumeClaim data-a-m90
-  memberAdd a-m90
-  volume data-a-m90 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m36=http://a-m36-0.a-peer.ns.svc:2380,a-m54=http://a-m54-0.a-peer.ns.svc:2380,a-m90=http://a-m90-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m90
-  memberPromote a-m90
+  latch joining=a-m92
+  create PersistentVolumeClaim data-a-m92
+  memberAdd a-m92
+  volume data-a-m92 joinOrder a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m36=http://a-m36-0.a-peer.ns.svc:2380,a-m54=http://a-m54-0.a-peer.ns.svc:2380,a-m92=http://a-m92-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m92
+  memberPromote a-m92
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(QuorumAtRisk) Reconciling
-  = members a-m2* a-m36 a-m54! a-m90
+  = members a-m2* a-m36 a-m54! a-m92
   = member a-m36 is lost: its volume data-a-m36 was deleted, which cannot be undone; it still serves and stays until all other members are healthy: bring a-m54 back first, and do not delete its pod
 harm a-m54 node-on
 run
-  latch replacing=a-m36(VolumeDeleted) removing=a-m36
+  latch removing=a-m36
   memberRemove a-m36
   apply PodDisruptionBudget a minAvailable=2
   delete StatefulSet a-m36
   latch removing=-
   latch replacing=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m2* a-m54 a-m90
+  = members a-m2* a-m54 a-m92
 edit {repair: {automatic: false}}
 harm a-m54 ends-with 75
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(MemberLost) Reconciling
-  = members a-m2* a-m54! a-m90
+  = members a-m2* a-m54! a-m92
   = member a-m54 is lost: its log and its engine do not belong together (exit code 75); set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id72): then a new member takes its place
 # A member that the user brings back stays.
 harm a-m54 mended
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m2* a-m54 a-m90
+  = members a-m2* a-m54 a-m92
 harm a-m54 ends-with 75
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(MemberLost) Reconciling
-  = members a-m2* a-m54! a-m90
+  = members a-m2* a-m54! a-m92
   = member a-m54 is lost: its log and its engine do not belong together (exit code 75); set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id72): then a new member takes its place
 edit {repair: null}
 run
@@ -75,13 +76,13 @@ run
   delete StatefulSet a-m54
   volume data-a-m54 detach DataDamaged
   latch removing=-
-  latch joining=a-m181
-  create PersistentVolumeClaim data-a-m181
-  memberAdd a-m181
-  volume data-a-m181 joinOrder a-m181=http://a-m181-0.a-peer.ns.svc:2380,a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m90=http://a-m90-0.a-peer.ns.svc:2380
-  apply StatefulSet a-m181
-  memberPromote a-m181
+  latch joining=a-m183
+  create PersistentVolumeClaim data-a-m183
+  memberAdd a-m183
+  volume data-a-m183 joinOrder a-m183=http://a-m183-0.a-peer.ns.svc:2380,a-m2=http://a-m2-0.a-peer.ns.svc:2380,a-m92=http://a-m92-0.a-peer.ns.svc:2380
+  apply StatefulSet a-m183
+  memberPromote a-m183
   latch replacing=-
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m181 a-m2* a-m90
+  = members a-m183 a-m2* a-m92

@@ -181,23 +181,28 @@ export const resilienceDefaults = 1;
  */
 export function withMemberPlacement(pod: V1PodSpec, cluster: EtcdCluster): V1PodSpec {
   const { replacing, resilienceDefaults } = cluster.status ?? {};
-  type Selector = NonNullable<V1TopologySpreadConstraint["labelSelector"]>;
-  const staying = (selector: Selector): Selector => {
-    if (replacing === undefined) return selector;
+  const staying = <T extends Pick<V1TopologySpreadConstraint, "labelSelector">>(rule: T): T => {
+    if (replacing === undefined || rule.labelSelector === undefined) return rule;
     const others = { key: labelMember, operator: "NotIn", values: [replacing.member] };
-    return { ...selector, matchExpressions: [...(selector.matchExpressions ?? []), others] };
+    const matchExpressions = [...(rule.labelSelector.matchExpressions ?? []), others];
+    return { ...rule, labelSelector: { ...rule.labelSelector, matchExpressions } };
   };
-  if (pod.topologySpreadConstraints === undefined) return pod;
-  const topologySpreadConstraints = pod.topologySpreadConstraints.map((it) =>
-    it.labelSelector ? { ...it, labelSelector: staying(it.labelSelector) } : it,
-  );
-  const isDefault = cluster.spec.pod?.topologySpreadConstraints === undefined;
-  if (!isDefault || resilienceDefaults === undefined) return { ...pod, topologySpreadConstraints };
+  const { affinity, topologySpreadConstraints: spread } = pod;
+  const placed = spread ? { ...pod, topologySpreadConstraints: spread.map(staying) } : pod;
+  const isDefault = spread && cluster.spec.pod?.topologySpreadConstraints === undefined;
+  const labelSelector = { matchLabels: { ...podSelector(cluster) } };
   // Not a second spread constraint: the scheduler ignores all of them on nodes that lack the label of one.
-  const labelSelector = staying({ matchLabels: { ...podSelector(cluster) } });
-  const term = { weight: 100, podAffinityTerm: { topologyKey: labelZone, labelSelector } };
-  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [term] };
-  return { ...pod, topologySpreadConstraints, affinity: { ...pod.affinity, podAntiAffinity } };
+  const terms =
+    isDefault && resilienceDefaults !== undefined
+      ? [{ weight: 100, podAffinityTerm: { topologyKey: labelZone, labelSelector } }]
+      : affinity?.podAntiAffinity?.preferredDuringSchedulingIgnoredDuringExecution;
+  if (terms === undefined) return placed;
+  const preferred = terms.map((it) => ({ ...it, podAffinityTerm: staying(it.podAffinityTerm) }));
+  const podAntiAffinity = {
+    ...affinity?.podAntiAffinity,
+    preferredDuringSchedulingIgnoredDuringExecution: preferred,
+  };
+  return { ...placed, affinity: { ...affinity, podAntiAffinity } };
 }
 
 /** The operator's labels override the user's, so that a pod always matches its Services. */

@@ -29,12 +29,16 @@ export class NodeReader {
   async observe(members: readonly ObservedMember[], c: NodeContext): Promise<ObservedNodes> {
     const zones = new Map<string, string>();
     const nodes = new Set<string>();
+    let failure: string | undefined;
     for (const { name, pod } of members) {
       if (pod?.node === undefined) continue;
       nodes.add(pod.node);
       const query = { fieldSelector: `metadata.name=${pod.node}` };
       const zone = pod.zone ?? (await this.#first(query, c))?.[0];
       if (zone) zones.set(name, zone);
+      else if (zone === undefined && !this.#answers.has(JSON.stringify(query))) {
+        failure = `the zone of ${name} could not be read (kubectl get node ${pod.node})`;
+      }
     }
     const hasOther = async (
       used: ReadonlySet<string>,
@@ -48,6 +52,7 @@ export class NodeReader {
     };
     return {
       zones,
+      failure,
       hasOtherZone: await hasOther(new Set(zones.values()), (zone) => ({
         labelSelector: `${labelZone},${labelZone}!=${zone}`,
       })),

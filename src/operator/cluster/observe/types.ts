@@ -328,6 +328,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
 }
 
 export interface ObservedNodes {
+  /** Set if a zone is missing because of an error that may pass. A lack of rights is none. */
+  readonly failure?: string | undefined;
   /** By member, where it is known. */
   readonly zones: ReadonlyMap<string, string>;
   /** Whether Kubernetes has a zone, or a node, besides the first member's. Undefined if unknown. */

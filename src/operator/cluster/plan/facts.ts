@@ -16,7 +16,7 @@ import type {
   ObservedVolume,
   OldMember,
 } from "../observe/types.ts";
-import { keptVolumesMax, volumeLoss } from "./loss.ts";
+import { volumeLoss } from "./loss.ts";
 import { restartsForSize } from "./sizes/restarts.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
@@ -53,6 +53,8 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   const voters = members.filter((m) => m.peer !== undefined && !m.peer.learner);
   const old = isMixed(cluster) ? (observed.import?.members ?? []) : [];
   const oldVoters = old.filter((m) => !m.learner);
+  const { member, cause } = cluster.status?.replacing ?? {};
+  const hasSpare = voters.some((m) => m.name === member && staysForSuccessor(m, cause));
   return {
     observed,
     context,
@@ -66,7 +68,7 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
     voterCount: peers.filter((p) => !p.learner).length,
     healthyVoters: voters.filter(isHealthy).length + oldVoters.filter(isOldHealthy).length,
     leader: members.find((m) => m.peer !== undefined && leaderId(members) === m.peer.id),
-    places: cluster.spec.replicas + Number(needsSpare(observed, voters)) + oldVoters.length,
+    places: cluster.spec.replicas + Number(hasSpare) + oldVoters.length,
     digest: templateDigest(cluster, context.defaultImage),
   };
 }
@@ -86,13 +88,9 @@ function withRequestedRestarts(observed: Observed, now: string): readonly Observ
  * the number of copies and saves the data of a one-member cluster. So does that of a voter that is
  * only slow, or has other storage than the spec asks for.
  */
-function needsSpare({ cluster, keptVolumes = 0 }: Observed, voters: readonly ObservedMember[]) {
-  const { member, cause } = cluster.status?.replacing ?? {};
-  const leaving = voters.find((m) => m.name === member);
-  if (leaving && (cause === causeStorage || (cause === causeSick && isHealthy(leaving))))
-    return true;
-  const mayReplace = cluster.spec.repair?.automatic !== false && keptVolumes < keptVolumesMax;
-  return mayReplace && voters.some((m) => isHealthy(m) && volumeLoss(m) !== undefined);
+export function staysForSuccessor(m: ObservedMember, cause: string | undefined): boolean {
+  if (cause === undefined) return false;
+  return cause === causeStorage || (isHealthy(m) && (cause === causeSick || !!volumeLoss(m)));
 }
 
 /** The leader reported by the member with the highest term. */

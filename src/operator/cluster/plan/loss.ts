@@ -109,6 +109,6 @@ function dataLoss(cluster: EtcdCluster, m: ObservedMember): Loss | undefined {
 export const isOnDeadNode = (m: ObservedMember): boolean =>
   m.pod?.deleting === true && m.pod.unreachable !== undefined;
 
-/** Whether the member is replaced although it is not lost. members/retire.ts plans that. */
-export const isRetirement = ({ cause }: Replacing): boolean =>
-  cause === causeSick || cause === causeStorage;
+/** Whether the member is replaced although it is not lost. members/retire.ts nominates it. */
+export const isRetirement = (replacing: Replacing | undefined): boolean =>
+  replacing?.cause === causeSick || replacing?.cause === causeStorage;

@@ -30,9 +30,10 @@ import { detachForeign, latchClusterId, latchIdentity, seed } from "./members/bo
 import { cleanUp } from "./members/clean-up.ts";
 import { beginHibernation, heldHibernation, hibernation } from "./members/hibernation.ts";
 import { abandonJoin, join, learner } from "./members/join.ts";
-import { replace } from "./members/replace.ts";
-import { retire } from "./members/retire.ts";
-import { ownVolumes, scaleDown, scaleUp } from "./members/scale.ts";
+import { leave } from "./members/leave.ts";
+import { lostVoter } from "./members/replace.ts";
+import { retiringVoter } from "./members/retire.ts";
+import { awaitSurplus, ownVolumes, scaleUp, surplusVoter } from "./members/scale.ts";
 import { returnLeader } from "./members/zones.ts";
 import { corruptProblem, withProblems } from "./problems.ts";
 import {
@@ -107,11 +108,13 @@ const repairsWithoutQuorum = [quorumIncident, missingSets, retemplateBroken];
 /** No later stage runs without a linearizable member list. */
 const quorumGate = [refused, lostQuorum];
 
+const removeVoter: Stage = (f) => leave(f, lostVoter(f) ?? retiringVoter(f), surplusVoter(f));
+
 /** Repairs and settles the member list. */
-const membership = [cleanUp, replace, retire, abandonJoin, learner, join, beginHibernation];
+const membership = [cleanUp, removeVoter, abandonJoin, learner, join, beginHibernation];
 
 /** Brings the members to the spec. */
-const specChanges = [growQuota, templateMemory, update, scaleDown, scaleUp];
+const specChanges = [growQuota, templateMemory, update, awaitSurplus, scaleUp];
 
 /** What has to wait until the members are as specified. */
 const completion = [

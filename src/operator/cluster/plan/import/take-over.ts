@@ -4,7 +4,8 @@ import { isDeepStrictEqual } from "node:util";
 import { aliasSelector, labelServes } from "../../objects/index.ts";
 import type { OldMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, isWell, stepPlan, waitPlan } from "../facts.ts";
-import { replace } from "../members/replace.ts";
+import { leave } from "../members/leave.ts";
+import { lostVoter } from "../members/replace.ts";
 import { scaleUp } from "../members/scale.ts";
 import type { Plan } from "../types.ts";
 import { update } from "../update/template.ts";
@@ -34,7 +35,10 @@ export function removeStopped(f: Facts): Plan | undefined {
 
 /** A replacement ends at the fewest voters that a take-over has. Further ones need the user's consent. */
 export const replaceNew = (f: Facts): Plan | undefined =>
-  replace({ ...f, places: Math.min(f.places, (f.status.import?.sourceReplicas ?? 0) + 1) });
+  leave(
+    { ...f, places: Math.min(f.places, (f.status.import?.sourceReplicas ?? 0) + 1) },
+    lostVoter(f),
+  );
 
 /** A rolling change of the new voters, such as a larger quota. Of two voters, neither may restart. */
 export function updateNew(f: Facts): Plan | undefined {

@@ -4,10 +4,17 @@
  */
 
 import type { Problem } from "../../../types/index.ts";
-import { fittingQuotaBytes, quantityBytes, sizeField, storageSize } from "../../objects/index.ts";
+import {
+  fittingQuotaBytes,
+  quantityBytes,
+  sizeField,
+  storageSize,
+  wantedQuotaBytes,
+} from "../../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../../observe/types.ts";
 import { type Facts, isRemoved } from "../facts.ts";
 import { usedBytes, warnedShare } from "../quota.ts";
+import type { LatchSet } from "../types.ts";
 
 /** The log and the engine's files need room even without data. */
 const sizeMin = "100Mi";
@@ -76,6 +83,14 @@ function sizeToKeep(f: Facts): string | undefined {
   const isRoomy = usedBytes(f) < warnedShare * fittingQuotaBytes(size);
   if (isRoomy && quantityBytes(size) >= quantityBytes(sizeMin)) return undefined;
   return oversized(f)[0]?.size;
+}
+
+/** The default quota follows the size when the last larger volume leaves. A rolling change applies it. */
+export function lowerQuota(f: Facts, leaving: ObservedMember): LatchSet {
+  const [last, another] = oversized(f);
+  const quota = wantedQuotaBytes(f.cluster);
+  const isLast = last && last === leaving.volume && !another && sizeToKeep(f) === undefined;
+  return isLast && quota < (f.status.defaultQuotaBytes ?? 0) ? { defaultQuotaBytes: quota } : {};
 }
 
 /** The size of a joining member's volume. A repair must not get a size that was refused. */

@@ -1,111 +1,53 @@
-/**
- * Replaces lost members one at a time, under new names, while the cluster has a quorum.
- *
- * 1. Latch `replacing` and `removing`, move the leadership if needed, and remove the member.
- * 2. Clean-up deletes its StatefulSet and detaches its volume.
- * 3. A new member joins as a learner. After its promotion, `replacing` is cleared.
- *
- * See src/operator/cluster/DESIGN.md#lost-members.
- */
+/** Nominates lost voters, and reports them. See src/operator/cluster/DESIGN.md#lost-members. */
+
 import { timeText } from "../../../runtime/index.ts";
-import type { Problem, Replacing } from "../../../types/index.ts";
+import type { Problem } from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
-import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isHealthy, stepPlan } from "../facts.ts";
-import { graceMs, isRetirement, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
-import type { Plan, Step } from "../types.ts";
+import { areOthersHealthy, type Facts, isHealthy } from "../facts.ts";
+import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
-import { handOver } from "../update/template.ts";
+import { awaited } from "./leave.ts";
 
-/** Needs a live member list. Skips a loss that has an `obstacle`, which `lossProblem` reports. */
-export function replace(f: Facts): Plan | undefined {
-  const { replacing, removing } = f.status;
-  const losses = lostVoters(f);
-  const loss = losses.find((l) => l.member.name === replacing?.member) ?? losses[0];
-  if (loss === undefined || obstacle(f, loss) !== undefined) return finish(f, losses);
-  const { member: m } = loss;
-  if (m.peer === undefined) return undefined;
-  const problem: Problem = { reason: "MemberLost", message: lossText(f, loss) };
-  if (replacing?.member !== m.name || removing !== m.name) {
-    const since = replacing?.member === m.name ? replacing.since : f.context.now;
-    // The member may have just been promoted. Clear `joining`, so that it is not added again.
-    const joined = f.status.joining === m.name ? { joining: undefined } : {};
-    const set = { replacing: record(loss, since), removing: m.name, ...joined };
-    return { ...step({ kind: "latch", set }, problem.message), problem };
-  }
-  const move = m === f.leader ? handOver(f, m) : undefined;
-  if (move !== undefined) return { ...move, problem };
-  const remove = { kind: "memberRemove", member: m.name, id: m.peer.id } as const;
-  return { ...step(remove, `removing lost member ${m.name}`), problem };
-}
+export const lostVoter = (f: Facts): Loss | undefined =>
+  lostVoters(f).find((loss) => refusal(f, loss) === undefined);
 
-const step = (what: Step, message: string): Plan => stepPlan(what, "ReplacingMember", message);
-
-const record = ({ member, cause, what }: Loss, since: string): Replacing => ({
-  member: member.name,
-  cause,
-  message: what,
-  since,
-});
-
-/** Clears `replacing` when the new member is a voter or the lost member has come back. */
-function finish(f: Facts, losses: readonly Loss[]): Plan | undefined {
-  const { replacing, removing } = f.status;
-  if (replacing === undefined) return undefined;
-  const { member } = replacing;
-  const still = f.voters.find((m) => m.name === member);
-  if (still !== undefined) {
-    if (isRetirement(replacing) || losses.some((l) => l.member === still) || !isHealthy(still))
-      return undefined;
-    const set = { replacing: undefined, ...(removing === member ? { removing: undefined } : {}) };
-    return step({ kind: "latch", set }, `${member} came back: it stays`);
-  }
-  if (removing === member || f.voterCount < f.places) return undefined;
-  const message = `${member} is replaced: ${f.voterCount} members vote`;
-  return step({ kind: "latch", set: { replacing: undefined } }, message);
-}
-
-/** The lost voters, with those that no longer serve first. */
+/** Those that no longer serve come first, and then the one that is latched. */
 function lostVoters(f: Facts): Loss[] {
-  const losses = f.voters.map((m) => lossOf(f.cluster, m)).filter((l) => l !== undefined);
-  return losses.sort((a, b) => Number(isHealthy(a.member)) - Number(isHealthy(b.member)));
+  const turn = ({ member }: Loss): number =>
+    2 * Number(isHealthy(member)) + Number(member.name !== f.status.replacing?.member);
+  return f.voters.flatMap((m) => lossOf(f.cluster, m) ?? []).sort((a, b) => turn(a) - turn(b));
 }
 
-/** Why the member cannot be replaced now, or undefined if it can. */
-function obstacle(f: Facts, { member: m }: Loss): Problem | undefined {
-  const name = m.name;
+/** Why the member is not nominated, or undefined if it is. */
+function refusal(f: Facts, { member: m }: Loss): Problem | undefined {
   if (f.cluster.spec.repair?.automatic === false) {
     const care = isHealthy(m) ? "it still serves, so do not delete its pod; " : "";
-    const byHand =
-      f.voterCount > 1 && quorumObstacle(f, m) === undefined
-        ? `, or remove it by hand (etcdctl member remove ${m.peer?.id})`
-        : "";
+    const isSafe = f.voterCount > 1 && (isHealthy(m) ? areOthersHealthy(f, m) : !awaited(f, m));
+    const byHand = isSafe ? `, or remove it by hand (etcdctl member remove ${m.peer?.id})` : "";
     const message = `${care}set spec.repair.automatic to true${byHand}: then a new member takes its place`;
     return { reason: "MemberLost", message };
   }
-  if ((f.observed.keptVolumes ?? 0) >= keptVolumesMax && f.status.removing !== name) {
+  if ((f.observed.keptVolumes ?? 0) >= keptVolumesMax && f.status.removing !== m.name) {
     const message = `not replaced: ${f.observed.keptVolumes} volumes of lost members are kept already, so look for what destroys them; then delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${f.cluster.metadata.name},quoin.dev/lost)`;
     return { reason: "TooManyLostVolumes", message };
   }
-  if (isHealthy(m) && f.voterCount < f.places) {
+  return undefined;
+}
+
+/** Why the member is not removed yet, or undefined if it is. */
+function delay(f: Facts, { member: m, cause }: Loss): Problem | undefined {
+  const wait = awaited(f, m, cause);
+  if (wait === undefined) return undefined;
+  if (wait === "successor") {
     const message =
       "it still serves: a new member gets its data before it leaves; do not delete its pod";
     return { reason: "MemberLost", message };
   }
-  return quorumObstacle(f, m);
-}
-
-function quorumObstacle(f: Facts, m: ObservedMember): Problem | undefined {
-  const rest = f.voters.filter((v) => v !== m);
-  const healthy = f.healthyVoters - Number(isHealthy(m));
-  const needed = quorum(f.voterCount - 1);
-  // A member that still serves is removed only when all others are healthy.
-  if (healthy >= (isHealthy(m) ? f.voterCount - 1 : needed)) return undefined;
-  const silent = rest.filter((v) => !isHealthy(v)).map((v) => v.name);
+  const silent = f.voters.filter((v) => v !== m && !isHealthy(v)).map((v) => v.name);
   const who = [...silent, ...f.strangers.map((s) => `member ${s.id}`)].join(", ");
   const message = isHealthy(m)
     ? `it still serves and stays until all other members are healthy: bring ${who} back first, and do not delete its pod`
-    : `not replaced yet: without it ${healthy} healthy of ${f.voterCount - 1} members would be left, and ${needed} must agree on every write; bring ${who} back first`;
+    : `not replaced yet: without it ${f.healthyVoters} healthy of ${f.voterCount - 1} members would be left, and ${quorum(f.voterCount - 1)} must agree on every write; bring ${who} back first`;
   return { reason: "QuorumAtRisk", message };
 }
 
@@ -114,7 +56,7 @@ export function lossProblem(f: Facts): Problem | undefined {
   const losses = lostVoters(f);
   const [first] = losses;
   if (first !== undefined) {
-    const why = obstacle(f, first);
+    const why = refusal(f, first) ?? delay(f, first);
     if (why === undefined) return { reason: "MemberLost", message: lossText(f, first) };
     const others = losses.slice(1).map((l) => l.member.name);
     const also = others.length === 0 ? "" : ` (lost too: ${others.join(", ")})`;

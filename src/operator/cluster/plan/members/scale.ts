@@ -1,10 +1,11 @@
 /** Scales the cluster one member at a time, and sets the owner of its volumes. */
 
 import { deletesVolumes, quorum } from "../../objects/index.ts";
-import { type Facts, isHealthy, stepPlan, volumeStep, waitPlan } from "../facts.ts";
+import type { ObservedMember } from "../../observe/types.ts";
+import { type Facts, isHealthy, staysDown, stepPlan, volumeStep, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
 import { surplus } from "../update/rollout.ts";
-import { handOver } from "../update/template.ts";
+import { update } from "../update/template.ts";
 import { growthBlocked } from "./join.ts";
 
 /** Latches the name of the next member. join.ts does the rest. */
@@ -17,29 +18,26 @@ export function scaleUp(f: Facts): Plan | undefined {
   return stepPlan({ kind: "latch", set: { joining: member } }, "ScalingUp", message);
 }
 
-/** Removes a surplus member, after moving the leadership away from it. Clean-up does the rest. */
-export function scaleDown(f: Facts): Plan | undefined {
-  const chosen = f.voters.find((m) => m.name === f.status.removing);
-  if (f.voterCount <= f.places) {
-    if (chosen === undefined) return undefined;
-    const step = { kind: "latch", set: { removing: undefined } } as const;
-    return stepPlan(step, "ScalingUp", `the removal of ${chosen.name} is cancelled`);
-  }
-  const [victim] = surplus(f);
-  if (victim?.peer === undefined) return undefined;
-  const rest = f.voters.filter((m) => m !== victim);
-  if (rest.filter(isHealthy).length < quorum(f.voterCount - 1)) {
-    const message = `waiting: without ${victim.name} fewer than ${quorum(f.voterCount - 1)} healthy members would remain`;
-    return waitPlan("ScalingDown", message);
-  }
-  if (chosen === undefined) {
-    const step = { kind: "latch", set: { removing: victim.name } } as const;
-    return stepPlan(step, "ScalingDown", `${victim.name} will be removed`);
-  }
-  const move = victim === f.leader ? handOver(f, victim) : undefined;
-  if (move !== undefined) return move;
-  const step = { kind: "memberRemove", member: victim.name, id: victim.peer.id } as const;
-  return stepPlan(step, "ScalingDown", `removing ${victim.name}`);
+/** Nominates the next surplus voter. A join is cancelled first, and the members that stay may restart first. */
+export function surplusVoter(f: Facts): ObservedMember | undefined {
+  const [member] = surplus(f);
+  if (member === undefined || member.name === f.status.removing) return member;
+  const isJoining = f.status.joining !== undefined || f.observed.live?.peers.some((p) => p.learner);
+  return isJoining || update(f) || doubt(f, member) ? undefined : member;
+}
+
+/** A removal cannot be undone, so a passing trouble must not decide which zone loses a member. */
+function doubt(f: Facts, member: ObservedMember): string | undefined {
+  if (isHealthy(member)) return f.observed.nodes?.failure;
+  return staysDown(f, member) ? undefined : `${member.name} leaves first if it stays unhealthy`;
+}
+
+/** Says why no surplus voter leaves. */
+export function awaitSurplus(f: Facts): Plan | undefined {
+  const [member] = surplus(f);
+  if (member === undefined) return undefined;
+  const risk = `without ${member.name} fewer than ${quorum(f.voterCount - 1)} healthy members would remain`;
+  return waitPlan("ScalingDown", `waiting: ${doubt(f, member) ?? risk}`);
 }
 
 /** Makes the cluster the owner of volumes that are to be deleted with it. */

@@ -6,6 +6,7 @@ import type { ObservedMember } from "../../observe/types.ts";
 import { cannotAsk } from "../access.ts";
 import { type Facts, isHealthy, isRemoved } from "../facts.ts";
 import { lossOf } from "../loss.ts";
+import { isInPreferredZone } from "../members/zones.ts";
 
 /** A member that is unhealthy for this long has failed to start, even if its pod shows no cause. */
 const startMsMax = 180_000;
@@ -95,25 +96,39 @@ export function heldTemplate(f: Facts): Problem<"TemplateFailed"> | undefined {
 }
 
 /**
- * The voters beyond the wanted number, in the order in which they leave. Unhealthy ones go first.
- * Members that a rolling change has reached stay, so that the choice holds during that change.
+ * The voters beyond the wanted number, in the order in which they leave. Each is chosen among those
+ * that the earlier ones leave behind, so the order holds from one removal to the next.
  */
 export function surplus(f: Facts): ObservedMember[] {
   const isRolling = f.voters.some((m) => isStale(f, m));
-  const worth = (m: ObservedMember): number =>
+  const zoneOf = ({ name }: ObservedMember): string | undefined =>
+    f.observed.nodes?.zones.get(name);
+  /** Each reason to stay outweighs all later ones. Unknown zones count as one zone. */
+  const worth = (m: ObservedMember, rest: readonly ObservedMember[]): number =>
     [
       m.name !== f.status.removing,
       isHealthy(m) || m === f.leader || (isRolling && isRestarting(f, m)),
       lossOf(f.cluster, m) === undefined,
       m.probe?.sick === undefined,
+      rest.filter((other) => zoneOf(other) !== zoneOf(m)).length,
+      rest.filter((other) => other.pod?.node !== m.pod?.node).length,
+      // Members that a rolling change has reached stay, so that the choice holds during that change.
       !isStale(f, m),
       !setStale(f, m),
+      zoneOf(m) !== undefined,
+      isInPreferredZone(f, m),
       m === f.leader,
       m.name === f.status.seed,
-    ].reduce((sum, holds) => 2 * sum + Number(holds), 0);
-  return f.voters
-    .toSorted((a, b) => worth(a) - worth(b) || (a.name < b.name ? 1 : -1))
-    .slice(0, Math.max(0, f.voterCount - f.places));
+    ].reduce<number>((sum, digit) => rest.length * sum + Number(digit), 0);
+  const leaving: ObservedMember[] = [];
+  for (let count = f.voterCount; count > f.places; count--) {
+    const rest = f.voters.filter((m) => !leaving.includes(m));
+    const order = rest.toSorted(
+      (a, b) => worth(a, rest) - worth(b, rest) || (a.name < b.name ? 1 : -1),
+    );
+    leaving.push(...order.slice(0, 1));
+  }
+  return leaving;
 }
 
 /** Whether the members that stay restart while the surplus ones still help to keep the quorum. */
