@@ -11,7 +11,7 @@ export const reportBytesMax = 4096;
 
 const warningLengthMax = 700;
 
-/** Encodes the report as JSON. To fit `reportBytesMax`, it drops the origin and the oldest ancestors, then shortens the texts. */
+/** Encodes the report as JSON. To fit `reportBytesMax`, it drops most of the origin and the oldest ancestors, then shortens the texts. */
 export function encodeReport(result: JobReport): string {
   const report = { ...result, version: quoinVersion, features: Object.keys(features) };
   const whole = JSON.stringify(report);
@@ -19,8 +19,13 @@ export function encodeReport(result: JobReport): string {
   if (over <= 0) return whole;
   const { manifest } = report;
   if (manifest?.origin !== undefined) {
-    const { origin: _, ...rest } = manifest;
-    return encodeReport({ ...report, manifest: rest });
+    const { origin, ...rest } = manifest;
+    const { sequence, liveBytes, quotaBytes, ...descent } = origin;
+    if (liveBytes === undefined || quotaBytes === undefined)
+      return encodeReport({ ...report, manifest: rest });
+    // The operator needs the sizes to let a full cluster come back.
+    const short = { ...rest, origin: { sequence, liveBytes, quotaBytes } };
+    if (Object.keys(descent).length > 0) return encodeReport({ ...report, manifest: short });
   }
   if (manifest?.ancestors !== undefined && manifest.ancestors.length > 1) {
     return encodeReport({

@@ -171,6 +171,9 @@ export interface BackupOrigin {
   readonly entry?: Pick<NonNullable<Manifest["archive"]>, "index" | "term" | "checksum" | "prior">;
   /** The number of a backup's keys. */
   readonly keys?: number;
+  /** As in BackupSizes. Absent if the members are etcd or an older release. */
+  readonly liveBytes?: number;
+  readonly quotaBytes?: number;
 }
 
 /** What the members have agreed on (src/server/DESIGN.md#the-id). */
@@ -235,6 +238,8 @@ export interface JobReport {
     /** True if an earlier run had already restored it. */
     readonly found: boolean;
   };
+  /** The least that the restored keys take of a quota, if this run has counted them. */
+  readonly liveBytes?: number;
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
   /** Set by `newest`, a restore or a promotion if its result may not be the wanted state, and by `save` if the next restore's may not be. `message` has these sentences too. */

@@ -192,3 +192,15 @@ test("a cluster and its copy that both take backups are not taken for one", asyn
   await assert.rejects(newest(destination), { code: "AmbiguousSource" });
   assert.equal((await newest(destination, { lineage: "a" })).manifest?.key, key);
 });
+
+test("the table names a volume for the uncompressed size", async () => {
+  const destination = new MemoryDestination();
+  storeSound(destination, day(1), { snapshotBytes: 56 * 1024 });
+  storeSound(destination, day(2), { snapshotBytes: 700 * 2 ** 20 });
+  destination.plant(madeManifest(day(3)).key, new Uint8Array(7));
+  const { backups } = await listStorage(
+    { kind: "list", cluster, output: "table" },
+    jobOn(destination),
+  );
+  assert.deepEqual(formatListing(backups, "table").match(/\S+$/gm), ["VOLUME", "1Gi", "5Gi", "-"]);
+});

@@ -4,6 +4,7 @@ import { features, neededRelease } from "../../src/backup/features.ts";
 import { BackupError, type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { encodeReport, failureReport, reportBytesMax } from "../../src/backup/report.ts";
 import { quoinVersion } from "../../src/lib/version.ts";
+import { madeManifest } from "./made-manifest.ts";
 
 const report = (message: string): JobReport => ({
   outcome: "Failed",
@@ -51,4 +52,12 @@ test("failureReport() names the reason of failures it knows", () => {
   const known = failureReport(new BackupError("BucketMissing", "no bucket"), { total: 1 });
   assert.deepEqual([known.outcome, known.reason], ["Failed", "BucketMissing"]);
   assert.equal(failureReport(new TypeError("a bug"), {}).reason, "Unexpected");
+});
+
+test("a report that is too long keeps the sizes of its backup", () => {
+  const sizes = { sequence: 1, liveBytes: 2, quotaBytes: 3 };
+  const manifest = madeManifest("2026-01-01T00:00:00Z", { origin: { ...sizes, parents: ["p"] } });
+  const text = encodeReport({ ...report("x".repeat(reportBytesMax)), manifest });
+  assert.ok(Buffer.byteLength(text) <= reportBytesMax);
+  assert.deepEqual(parseJobReport(text)?.manifest?.origin, sizes);
 });

@@ -267,6 +267,27 @@ test("a backup of a store without keys is restored at its revision plus the bump
   assert.equal(report.restored?.revision, 1_000_001);
 });
 
+test("a backup and its restore count the data without its old revisions", async (t) => {
+  const quota = ["--quota-backend-bytes=50000000"];
+  await using member = (await createMembers(quoin, folder("counted"), 1, quota))[0] as Member;
+  member.start();
+  await member.ready();
+  using client = member.client();
+  for (let i = 0; i < 300; i++) await client.kv.put(`key-${i % 100}`, Buffer.alloc(1000));
+  const directory = folder("with-history");
+  const saved = assertSucceeded(await runJob(...saveFlags(directory), endpointsOf([member])));
+  const { liveBytes = 0, quotaBytes } = saved.manifest?.origin ?? {};
+  assert.equal(quotaBytes, 50_000_000);
+  await client.kv.compact(301, { physical: true });
+  const { dbSize } = await client.maintenance.status(member.endpoint);
+  t.diagnostic(`${liveBytes} counted, ${dbSize} after a compaction`);
+  assert.ok(liveBytes <= dbSize && liveBytes > 0.99 * dbSize);
+  const flags = ["restore", `--directory=${directory}`, `--key=${artifactIn(directory)}`];
+  const report = assertSucceeded(await runJob(...flags, ...restoreFlags(folder("sized"), "token")));
+  // The bump adds a row without a key.
+  assert.ok(Math.abs((report.liveBytes ?? 0) - liveBytes) < 100, `${report.liveBytes}`);
+});
+
 /** A volume of this size; undefined where none can be mounted. */
 async function smallVolume(name: string, size: string) {
   const path = folder(name);

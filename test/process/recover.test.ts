@@ -79,6 +79,7 @@ test("a random history with kills is restored at random revisions and times", as
     const target = await newSeed(cluster);
     const { report, log } = await target.restore("--cluster=ns/c", flag);
     assert.ok(report?.reached, log);
+    assert.ok(report.liveBytes !== undefined, log);
     return { state: await target.stateAt(report.reached.revision), ...report.reached };
   };
   for (let left = Number(process.env["RESTORES"] ?? 4); left > 0; left--) {

@@ -85,6 +85,8 @@ export const originShape: Check = absentOr(
       }),
     ),
     keys: absentOr(count),
+    liveBytes: absentOr(count),
+    quotaBytes: absentOr(count),
     others: absentOr(
       listOf(objectOf({ history: text, last: count, endMs: count, revision: count })),
     ),

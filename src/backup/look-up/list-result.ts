@@ -20,6 +20,8 @@ export interface ListedBackup {
   readonly problem?: string | undefined;
   readonly revision?: number;
   readonly keys?: number;
+  /** The size of volume to restore it into, as a quantity of Kubernetes. */
+  readonly volumeSize?: string;
   /** Equal for the backups of one cluster, with no restore or fork between them. */
   readonly id?: string;
   readonly lineage?: string;
@@ -59,6 +61,7 @@ const head = [
   "ENCRYPTED FOR",
   "KEYS",
   "ID",
+  "VOLUME",
 ];
 
 /** Whoever can write to the storage must not control the terminal. */
@@ -82,6 +85,7 @@ function backupTable(backups: readonly ListedBackup[]): string {
     [
       ...[it.cluster, inSeconds(it.time), it.revision, binarySize(it.sizeBytes)],
       ...[stateOf(it), it.lineage, it.key, it.recipients?.join(","), it.keys, it.id],
+      it.volumeSize,
     ].map((cell) => (cell === undefined ? cell : printable(String(cell)))),
   );
   return table(head, rows);

@@ -13,6 +13,7 @@ import { ambiguityIn } from "../choice/choose.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix, parseArtifactKey } from "../object-keys.ts";
 import type { ListJobOptions } from "../options.ts";
+import { sizesOf, volumeSizeFor } from "../sizes.ts";
 import { withHandovers } from "./handed-over.ts";
 import type { ListedArchive, ListedBackup } from "./list-result.ts";
 
@@ -90,6 +91,7 @@ function listed(backup: StoredBackup): ListedBackup {
     state: problem !== undefined ? "Damaged" : verified ? "Verified" : "Unverified",
     ...{ sizeBytes, revision, lineage, schedule, possiblyStale, lock, problem },
     verified: problem === undefined ? verified : undefined,
+    volumeSize: volumeSizeFor(sizesOf(backup.manifest)),
     recipients: encryption?.recipients,
     ...(origin?.keys !== undefined && { keys: origin.keys }),
     ...(origin?.line && { id: origin.line.id }),

@@ -1,5 +1,5 @@
 /** Turns a snapshot stream into a member's data. */
-import { restoreSnapshot } from "../../storage/snapshot/index.ts";
+import { type RestoreResult, restoreSnapshot } from "../../storage/snapshot/index.ts";
 import type { JobContext } from "../job.ts";
 import type { SeedOptions } from "../options.ts";
 import { asBackupError } from "./fetch.ts";
@@ -14,7 +14,7 @@ export async function build(
   stream: AsyncIterable<Uint8Array>,
   past: readonly string[] = [],
   beforePublishing?: (dir: string) => Promise<void>,
-): Promise<{ readonly revision: number }> {
+): Promise<RestoreResult> {
   try {
     return await restoreSnapshot({
       ...machine,

@@ -61,7 +61,7 @@ export async function restore(
     { store, ...found },
     job,
   );
-  const { revision } = await steps.run("restore", async () => {
+  const { revision, liveBytes } = await steps.run("restore", async () => {
     await assertSpace(volume, restoreBytes(snapshotBytes), `Restoring ${uri}`);
     let sha256 = "";
     const stream = fetchSnapshot(job, "download", object, (fetched) => {
@@ -85,6 +85,7 @@ export async function restore(
     ...(manifest && { manifest }),
     uri,
     restored: { ...wanted, revision, found: false },
+    ...(liveBytes !== undefined && { liveBytes }),
     seconds: steps.seconds(),
   };
 }

@@ -62,9 +62,7 @@ export async function placeOf(
     firstMs: firstBackupMs(before, member, o) ?? startMs,
     ...(histories.length > 0 && { seenBaseIndex }),
   };
-  const keys = Number(trailers.get("quoin-keys"));
-  const counted = Number.isSafeInteger(keys) && { keys };
-  const known = { ...(listed ?? unlisted), ...taken.identified, ...counted };
+  const known = { ...(listed ?? unlisted), ...taken.identified, ...countsOf(trailers) };
   if (position === undefined) return { origin: known };
   const { histories: _h, timeMs: _t, ...entry } = position;
   const origin = { ...known, entry };
@@ -77,6 +75,20 @@ export async function placeOf(
     ...(o.extra && { extra: o.extra }),
   };
   return { archive, origin };
+}
+
+function countsOf(
+  trailers: TakenSnapshot["trailers"],
+): Pick<BackupOrigin, "keys" | "liveBytes" | "quotaBytes"> {
+  const keys = Number(trailers.get("quoin-keys"));
+  const liveBytes = Number(trailers.get("quoin-live-bytes"));
+  const quotaBytes = Number(trailers.get("quoin-quota-bytes"));
+  return {
+    ...(Number.isSafeInteger(keys) && { keys }),
+    ...(Number.isSafeInteger(liveBytes) && { liveBytes }),
+    // A negative quota is none.
+    ...(Number.isSafeInteger(quotaBytes) && quotaBytes > 0 && { quotaBytes }),
+  };
 }
 
 function firstBackupMs(

@@ -80,6 +80,11 @@ export class KvStore {
     return this.#session.tree.live;
   }
 
+  /** See `KeyTree.liveRowBytes`. */
+  get liveRowBytes(): number {
+    return this.#session.tree.liveRowBytes;
+  }
+
   /** Leaves out the empty key that marks a bump. The revision must be readable or pinned. */
   keyCountAt(revision: Revision): number {
     return this.#session.tree.count({ start: "\0", end: undefined }, revision);

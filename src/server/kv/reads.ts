@@ -56,6 +56,8 @@ interface SnapshotFacts {
   readonly hashKv: number;
   /** The keys that exist at that revision. */
   readonly keys: number;
+  /** The least that the keys took of the quota when the view had been opened. */
+  readonly liveBytes: number;
 }
 
 export interface HashKvResult {
@@ -217,6 +219,7 @@ export class Reads {
   async snapshot(onOpened?: (index: number) => void): Promise<SnapshotSource> {
     const begun = this.#clock.nowMs();
     const { view, job, keys } = await this.#hashedView();
+    const liveBytes = this.#state.kv.liveRowBytes;
     onOpened?.(view.meta.appliedIndex);
     const hash = new SnapshotHash({ job, view, kv: this.#state.kv, clock: this.#clock });
     const release = async (): Promise<void> => {
@@ -245,6 +248,7 @@ export class Reads {
           compactRevision: Math.max(0, job.compactRevision),
           hashKv: job.digest(),
           keys,
+          liveBytes,
         }),
         release,
       };

@@ -5,15 +5,11 @@ import { v2IndexKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { toLatin1 } from "../../lib/bytes.ts";
 import type { Row } from "../../ports/index.ts";
-import {
-  Backend,
-  type BackendMeta,
-  childOf,
-  cloneRocksEngine,
-} from "../../storage/backend/index.ts";
+import { Backend, childOf, cloneRocksEngine } from "../../storage/backend/index.ts";
 import {
   buildMember,
   indexPathOf,
+  type MadeEngine,
   type NewEngine,
   type RestoredAccess,
   type RestoreResult,
@@ -44,7 +40,7 @@ async function makeEngine(
   o: ReplayOptions,
   { revisionBump = 0, access }: FinishOptions,
   { dir, members, applied }: NewEngine,
-): Promise<BackendMeta> {
+): Promise<MadeEngine> {
   const v2Index = await findV2Index(machine.state);
   const history = await machine.retire();
   await cloneRocksEngine(engineDirOf(o.dir), dir);
@@ -64,7 +60,7 @@ async function makeEngine(
   }
   assert(history.rowCount === backend.meta.rows, "the key index and the engine have other rows");
   await saveHistory(o.disk, dir, history, backend.meta, o.signal);
-  return backend.meta;
+  return { ...backend.meta, liveBytes: history.tree.liveRowBytes };
 }
 
 async function findV2Index(state: StateMachine): Promise<V2IndexFinder> {

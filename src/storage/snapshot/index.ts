@@ -22,7 +22,7 @@ export { snapshotFacts, snapshotHash } from "./facts.ts";
 export { hashDatabase } from "./hash.ts";
 export { appliedIndexOf, type ImportChanges, importArrival, importSnapshot } from "./import.ts";
 export { indexPathOf, readIndex, unfinishedPathOf, writeIndex } from "./index-file.ts";
-export { buildMember, type NewEngine, planCluster } from "./new-member.ts";
+export { buildMember, type MadeEngine, type NewEngine, planCluster } from "./new-member.ts";
 export { packingOf, unpacked, withUnpacked } from "./packed.ts";
 export { isHistoryId, nearestPast, readPast, writePast } from "./past.ts";
 export { restoreSnapshot } from "./restore.ts";

@@ -38,11 +38,13 @@ export interface NewEngine {
   readonly applied: Pick<BackendMeta, "appliedIndex" | "appliedTerm" | "confState">;
 }
 
+export type MadeEngine = BackendMeta & Pick<RestoreResult, "liveBytes">;
+
 interface EngineSource {
   /** Completes "the disk cannot hold". */
   readonly content: string;
   /** Makes the engine durable, and closes it. */
-  readonly make: (engine: NewEngine) => Promise<BackendMeta>;
+  readonly make: (engine: NewEngine) => Promise<MadeEngine>;
 }
 
 /**
@@ -59,11 +61,11 @@ export async function buildMember(
   const target = await RestoreTarget.prepare(disk, dataDir, options.walDir, options.ignoredDir);
   try {
     await disk.mkdir(target.building);
-    const { revision, appliedIndex } = await build(options, cluster, target, source);
+    const { revision, appliedIndex, liveBytes } = await build(options, cluster, target, source);
     options.signal?.throwIfAborted();
     await target.publish();
     const { clusterId } = cluster.cluster;
-    return { memberId: cluster.local.id, clusterId, appliedIndex, revision };
+    return { memberId: cluster.local.id, clusterId, appliedIndex, revision, liveBytes };
   } catch (error) {
     const isFull = await isOutOfSpace(error, disk, target.building);
     const stuck = await target.discard();
@@ -158,7 +160,7 @@ async function build(
   cluster: NewCluster,
   { building, walBuilding }: RestoreTarget,
   source: EngineSource,
-): Promise<BackendMeta> {
+): Promise<MadeEngine> {
   const { disk } = options;
   const snapDir = `${building}/snap`;
   await disk.mkdir(snapDir);

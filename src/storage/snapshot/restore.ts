@@ -5,7 +5,7 @@ import type { Row } from "../../ports/index.ts";
 import { type BackendMeta, childOf, encodeRevisionKey, loadRocksEngine } from "../backend/index.ts";
 import { withAccess } from "./access.ts";
 import type { ImportChanges } from "./import.ts";
-import { buildMember, type NewEngine } from "./new-member.ts";
+import { buildMember, type MadeEngine, type NewEngine } from "./new-member.ts";
 import { RestoredIndex } from "./restored-index.ts";
 import { importChecked } from "./source.ts";
 import { type RestoreResult, SnapshotError, type SnapshotRestoreOptions } from "./types.ts";
@@ -30,10 +30,7 @@ function checkBump({ revisionBump = 0, markCompacted = false }: SnapshotRestoreO
   throw new SnapshotError("bump", "--mark-compacted required if --revision-bump > 0");
 }
 
-async function importRows(
-  options: SnapshotRestoreOptions,
-  engine: NewEngine,
-): Promise<BackendMeta> {
+async function importRows(options: SnapshotRestoreOptions, engine: NewEngine): Promise<MadeEngine> {
   const { disk, openEngine, logger, signal } = options;
   const target = { dir: engine.dir, loadEngine: loadRocksEngine(disk), openEngine };
   const index = new RestoredIndex(options.memoryBytes);
@@ -42,7 +39,7 @@ async function importRows(
   if (!(await index.save(disk, engine.dir, imported, signal))) {
     logger.warn("the key index does not fit into the restore's memory; the first start builds it");
   }
-  return imported;
+  return { ...imported, liveBytes: index.history?.tree.liveRowBytes };
 }
 
 function changesOf(

@@ -97,6 +97,8 @@ export interface RestoreResult {
   readonly appliedIndex: Index;
   /** Newest revision of the restored state. */
   readonly revision: number;
+  /** The least that its keys take of a quota. Undefined if the key index did not fit into memory. */
+  readonly liveBytes: number | undefined;
 }
 
 export type SnapshotErrorCode =

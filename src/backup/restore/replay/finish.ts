@@ -96,7 +96,7 @@ export async function finishMember(
   const how = { dataDir, name, initialCluster, token, peerUrls, revisionBump, access, past };
   const beforePublishing = (dir: string) =>
     writeReceipt(dir, o, job, { manifest, uri, reached, ...handover });
-  const { revision } = await job.steps.run("finish", () =>
+  const { revision, liveBytes } = await job.steps.run("finish", () =>
     replay.finish({ ...how, beforePublishing }).catch((error: unknown) => {
       throw accessRefusal(error, "The replayed data") ?? asArchiveError(error, job.signal);
     }),
@@ -120,6 +120,7 @@ export async function finishMember(
     ...warningField([warning, ...notes]),
     ...{ manifest, uri, reached, ...handover },
     restored: { ...identityOf(o), revision, found: false },
+    ...(liveBytes !== undefined && { liveBytes }),
     seconds: job.steps.seconds(),
   };
 }

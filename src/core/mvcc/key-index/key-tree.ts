@@ -145,6 +145,12 @@ export class KeyTree {
     return this.#count(this.shape.root, this.#start.set(range.start), this.#endOf(range), at);
   }
 
+  /** A lower bound of what the rows take of the backend quota after a compaction at the head. */
+  get liveRowBytes(): number {
+    // A row's key has 17 bytes. Its value has at least 8 beside the key and the value.
+    return this.pages.liveBytes(this.shape.root) + (17 + 8) * this.live;
+  }
+
   /** What a range holds at the head, in O(log n). Compaction never changes it. */
   amount(range: KeyRange): Amount {
     const sum = { keys: 0, bytes: 0 };
