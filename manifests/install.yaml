@@ -579,6 +579,13 @@ spec:
                   properties:
                     uri: {type: string}
                     sizeBytes: {type: integer, format: int64}
+                    sizes:
+                      description: A restore is sized by these.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     checksum: {type: string}
                     revision: {type: integer, format: int64}
                     compactRevision: {type: integer, format: int64}
@@ -3554,6 +3561,13 @@ spec:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
+                    sizes:
+                      description: The sizes of the backup, if they were known before the restore.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     expected:
                       description: The cluster ID and minimum revision that the restored member must report.
                       type: object
@@ -4434,6 +4448,13 @@ spec:
                     encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added. With point, the least revision that the replay reaches."}
+                    sizes:
+                      description: The sizes of the backup, if they were known before the restore.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     lineages:
                       description: If the backup was looked up in its storage, its lineage and then the related ones.
                       type: array

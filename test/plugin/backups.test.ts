@@ -7,6 +7,7 @@ import { formatListing, type JobReport, type ListedBackup } from "../../src/back
 import { createClock } from "../../src/io/index.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
 import type { EtcdBackup, EtcdRestore, Job, KubeObject } from "../../src/operator/types/index.ts";
+import { inFlagTerms } from "../../src/plugin/backups/restore.ts";
 import { runPlugin } from "../../src/plugin/index.ts";
 
 const file = "20260101T000000Z-0a0b0c0d.db.zst";
@@ -310,4 +311,13 @@ test("restore sends its target in UTC, and says what it took the time for", asyn
   const old = await restore("--schedule=daily --to=10m", { isOld: true });
   assert.deepEqual([old.code, old.request], [1, undefined]);
   assert.match(old.errors, /drops the source's target/);
+});
+
+test("a missing private key is asked for by its flag", () => {
+  for (const message of [
+    "Add a recipient's private key to --identity-file, or on Kubernetes to the Secret of encryption.identitySecretRef.",
+    "Create a new EtcdRestore with spec.encryption.identitySecretRef.",
+  ]) {
+    assert.deepEqual(inFlagTerms(message).match(/\S*identity\S*/g), ["--identity=SECRET."]);
+  }
 });

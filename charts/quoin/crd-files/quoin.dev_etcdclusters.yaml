@@ -1912,6 +1912,13 @@ spec:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
+                    sizes:
+                      description: The sizes of the backup, if they were known before the restore.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     expected:
                       description: The cluster ID and minimum revision that the restored member must report.
                       type: object

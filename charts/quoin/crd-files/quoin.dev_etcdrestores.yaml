@@ -747,6 +747,13 @@ spec:
                     encryption: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The keys of the EtcdBackup that stored it."}
                     uri: {type: string}
                     revision: {type: integer, format: int64, description: "Revision of the backup, before revisionBump is added. With point, the least revision that the replay reaches."}
+                    sizes:
+                      description: The sizes of the backup, if they were known before the restore.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     lineages:
                       description: If the backup was looked up in its storage, its lineage and then the related ones.
                       type: array

@@ -1,7 +1,13 @@
 /** EtcdBackup and EtcdBackupSchedule, field for field as their CRDs describe them. */
 
 import { isDeepStrictEqual } from "node:util";
-import type { ArchiverStatus, BackupDestination, BackupProof, Lock } from "../../backup/index.ts";
+import type {
+  ArchiverStatus,
+  BackupDestination,
+  BackupProof,
+  BackupSizes,
+  Lock,
+} from "../../backup/index.ts";
 import type { KubeObject, V1ResourceRequirements, V1Toleration } from "../runtime/objects.ts";
 import type { Condition } from "./conditions.ts";
 import type { PodExtras } from "./pod.ts";
@@ -84,6 +90,7 @@ export interface BackupArtifact {
   readonly uri: string;
   /** Stored bytes. */
   readonly sizeBytes: number;
+  readonly sizes?: BackupSizes;
   /** sha256:<hex> of the stored bytes. */
   readonly checksum: string;
   readonly revision: number;

@@ -2,6 +2,7 @@
 import type {
   ArchivePoint,
   ArchiveTarget,
+  BackupSizes,
   Promotion,
   ReachedPoint,
   StandbyStatus,
@@ -20,6 +21,8 @@ export interface ResolvedSource {
   readonly lineages?: readonly string[];
   /** Set if the archived log is replayed on the backup. `revision` is then a lower bound. */
   readonly point?: ArchivePoint;
+  /** Absent if neither a look-up nor an EtcdBackup has told them. */
+  readonly sizes?: BackupSizes;
 }
 
 /** Exactly one of the three, and optionally a state in its archive. */
@@ -137,6 +140,8 @@ export interface Transition {
   readonly restore?: LatchedRestore;
   /** Set once the seed has its data, if the archived log was replayed. */
   readonly reached?: ReachedPoint;
+  /** Those of the source. They stand apart from `restore`, whose digest identifies the volume's data. */
+  readonly sizes?: BackupSizes;
   /** What the restored seed must report to pass validation. */
   readonly expected?: { readonly revision?: number; readonly clusterID?: string };
   /** The restored backup's lineage, then its ancestors. Complete once the seed has its data. */

@@ -76,7 +76,7 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   return follow(resources.etcdRestores, name, story, timeoutMs, context);
 }
 
-/** Gives another source to a cluster that an EtcdRestore has made, and whose restore Job fails. */
+/** Gives another source or size to a cluster that an EtcdRestore has made, and whose restore Job fails. */
 async function correct(
   { cluster, flags, timeoutMs }: CommandLine,
   target: EtcdCluster,
@@ -97,13 +97,14 @@ async function correct(
   const fields = {
     "/metadata/uid": target.metadata.uid,
     "/spec/bootstrap/restore": { ...old, ...settings },
+    ...(flags.size !== undefined && { "/spec/storage/size": flags.size }),
     [`/metadata/annotations/${annotationTargeted.replace("/", "~1")}`]: `${hasTarget(settings.source)}`,
   };
   const tried = await api.setFields(resources.etcdClusters, target, fields, undefined, "dryRun");
   checkKept({ spec: { bootstrap: { restore: settings } } }, tried);
   await api.setFields(resources.etcdClusters, target, fields);
   stdout(
-    `EtcdCluster ${namespace}/${cluster} has no data yet: EtcdRestore ${name} continues with this source, and the rest of the spec stays\n`,
+    `EtcdCluster ${namespace}/${cluster} has no data yet: EtcdRestore ${name} continues with this source${flags.size === undefined ? "" : " and size"}, and the rest of the spec stays\n`,
   );
   return flags.wait ? follow(resources.etcdRestores, name, story, timeoutMs, context) : 0;
 }
@@ -242,7 +243,7 @@ async function specFor(
   if (found === undefined) {
     if (flags.size === undefined) {
       throw new Refusal(
-        "the new cluster needs a spec: give --like=CLUSTER, or --size=8Gi and optionally --replicas=3",
+        "the new cluster needs a spec: give --like=CLUSTER, or --size=8Gi and optionally --replicas=3. kubectl quoin backup list shows the size for each backup as VOLUME",
       );
     }
     return { replicas: replicas ?? 3, storage: { size: flags.size } };
@@ -272,12 +273,21 @@ async function makerOf({ backupRef, scheduleRef }: RestoreSource, context: Comma
   return readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context);
 }
 
+/** The operator and its Jobs name the field for private keys. This command sets it from a flag. */
+export const inFlagTerms = (message: string): string =>
+  message
+    .replace(
+      "to --identity-file, or on Kubernetes to the Secret of",
+      "to a Secret, and name that in",
+    )
+    .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET");
+
 const story: Story<EtcdRestore> = {
   lines: ({ status }) =>
     (status?.phases ?? []).flatMap(({ phase, startTime, completionTime }) => {
       if (isFinal(phase)) return [];
       if (completionTime === undefined)
-        return [status?.message ? `${phase}: ${status.message}` : phase];
+        return [status?.message ? `${phase}: ${inFlagTerms(status.message)}` : phase];
       const seconds = (Date.parse(completionTime) - Date.parse(startTime)) / 1000;
       return [`${phase} took ${ago(seconds)}`];
     }),
@@ -288,6 +298,6 @@ const story: Story<EtcdRestore> = {
       return { ok: true, text: `Completed${from}${message === "" ? "" : `: ${message}`}` };
     }
     if (phase !== "Failed" && phase !== "Rejected") return undefined;
-    return { ok: false, text: `${phase}: ${message}` };
+    return { ok: false, text: `${phase}: ${inFlagTerms(message)}` };
   },
 };

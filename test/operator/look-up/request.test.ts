@@ -98,6 +98,7 @@ test("a location without a key is latched from the Job's report, before any safe
   assert.deepEqual(status.source, {
     location: { ...storage, key: report.manifest?.key, checksum: "sha256:ab" },
     ...{ uri: report.uri, revision: 7, lineages: ["lin", "first"] },
+    sizes: { snapshotBytes: 200 },
   });
   assert.deepEqual([status.phase, make, endsLookUp], ["PreFlight", undefined, true]);
   assert.equal(later(5, { report, digest: "other" }).status.source, undefined);
@@ -457,4 +458,26 @@ test("a definition that would drop the point fails the restore, which would end 
     signal,
   );
   assert.match((written[0] as EtcdRestore).status?.message ?? "", /EtcdCluster definition.* old/);
+});
+
+test("a backup that does not fit fails its request before anything is created", async () => {
+  const holding = (liveBytes: number) =>
+    success({ snapshotBytes: liveBytes, origin: { sequence: 1, liveBytes, quotaBytes: 8e9 } });
+  const report = holding(400e6);
+  const inPlace = await begin(request(), cluster({ clusterToken: "t", defaultQuotaBytes: 3e8 }));
+  const clusterSpec = { replicas: 1, storage: { size: "500Mi" } };
+  const fresh = await begin(request({ mode: "NewCluster", clusterSpec }));
+  for (const [{ later }, advice] of [
+    [inPlace, /spec.storage.size to 3Gi/],
+    [fresh, /--size=3Gi/],
+  ] as const) {
+    const { status, make } = later(5, { report });
+    assert.deepEqual([status.phase, make], ["Failed", undefined]);
+    assert.match(status.message ?? "", advice);
+    // The log may delete what its base holds.
+    const replayed = later(5, { report: { ...report, point: { history: "h", targetIndex: 9 } } });
+    assert.deepEqual(replayed.status.source?.sizes, { snapshotBytes: 400e6, quotaBytes: 8e9 });
+  }
+  // No --size holds this, so the user gets a cluster in which to set the quota.
+  assert.equal(fresh.later(5, { report: holding(3e9) }).status.source?.sizes?.liveBytes, 3e9);
 });

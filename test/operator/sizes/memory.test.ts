@@ -131,7 +131,7 @@ for (const [event, happen] of Object.entries(newPods)) {
   });
 }
 
-test("only a Job that loads data of unknown size requests memory for a full database", () => {
+test("only a Job that follows growing data requests memory for a full database", () => {
   const world = formed({ storage });
   fill(world, 300);
   const request = (cluster: EtcdCluster, source: SeedSource): string | undefined =>
@@ -140,7 +140,8 @@ test("only a Job that loads data of unknown size requests memory for a full data
   const { clusterID: _, ...status } = world.cluster.status ?? {};
   const restore = { kind: "restore", restore: requestNamed("r1").restore } as const;
   assert.equal(request({ ...world.cluster, status }, { kind: "init" }), "256Mi");
-  assert.equal(request({ ...world.cluster, status }, restore), "2560Mi");
+  const standby = { ...restore, restore: { ...restore.restore, standby: {} } };
+  assert.equal(request({ ...world.cluster, status }, standby), "2560Mi");
   assert.equal(request(world.cluster, restore), "1024Mi");
   assert.equal(request(world.cluster, { kind: "recovery", survivor: "a-y" }), "256Mi");
 });

@@ -1,6 +1,6 @@
 /** Computes the next step and the status of an EtcdBackup. Pure. */
 
-import type { BackupProof, JobReport, Manifest } from "../../../backup/index.ts";
+import { type BackupProof, type JobReport, type Manifest, sizesOf } from "../../../backup/index.ts";
 import { forQuota, storageKey } from "../../cluster/objects/index.ts";
 import { copiedStatus, recordText } from "../../record.ts";
 import { timeText } from "../../runtime/index.ts";
@@ -248,6 +248,7 @@ function artifactOf(
   return {
     uri,
     sizeBytes: m.sizeBytes,
+    sizes: sizesOf(m),
     checksum: `sha256:${m.sha256}`,
     revision: m.revision,
     compactRevision: m.compactRevision,

@@ -4,6 +4,7 @@ export * from "./access.ts";
 export * from "./cluster.ts";
 export * from "./cluster-record.ts";
 export * from "./digest.ts";
+export * from "./fit.ts";
 export * from "./flags.ts";
 export * from "./import.ts";
 export * from "./jobs/backup-pod.ts";

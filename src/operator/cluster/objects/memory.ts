@@ -33,11 +33,14 @@ export function followingMemoryMiB(cluster: EtcdCluster): number | undefined {
  * The request for a database of this size. It stays above the measured peaks, because a node that is
  * short of memory first evicts the pods that use more than they request. It doubles, since a step may cost a restart.
  */
+export const memoryForDataMiB = (cluster: EtcdCluster, dataBytes: number): number =>
+  Math.min(2 ** Math.ceil(Math.log2(224 + (2 * dataBytes) / 2 ** 20)), fullMemoryMiB(cluster));
+
+/** The members' request does not fall when the data shrinks. */
 export function wantedMemoryMiB(cluster: EtcdCluster, dataBytes: number): number | undefined {
   const present = followingMemoryMiB(cluster);
   if (present === undefined) return undefined;
-  const needed = 2 ** Math.ceil(Math.log2(224 + (2 * dataBytes) / 2 ** 20));
-  return Math.max(present, Math.min(needed, fullMemoryMiB(cluster)));
+  return Math.max(present, memoryForDataMiB(cluster, dataBytes));
 }
 
 /** The default limit, if it applies. It follows the quota, because a member derives its budgets from it when it starts. */

@@ -256,7 +256,7 @@ export interface ObservedIncarnation {
 /** An EtcdRestore that can start: its source is resolved and its safety backup done or skipped. */
 export interface RestoreRequest
   extends Required<Pick<Transition, "request" | "restore">>,
-    Pick<Transition, "requestedSource" | "lineages"> {
+    Pick<Transition, "requestedSource" | "lineages" | "sizes"> {
   /** The revision that the backup recorded. */
   readonly revision?: number;
 }

@@ -1,9 +1,15 @@
 /** Finds the backup of an EtcdRestore, or decides how long to wait for it. Pure. */
 
-import { type BackupSearch, buildLookUpJob, lookUpMsMax } from "../../cluster/objects/index.ts";
+import {
+  type BackupSearch,
+  buildLookUpJob,
+  lookUpMsMax,
+  sizeRefusal,
+} from "../../cluster/objects/index.ts";
 import type { Resolution } from "../../cluster/observe/index.ts";
 import { lookUp } from "../../cluster/plan/index.ts";
 import type { EtcdCluster, ResolvedSource } from "../../types/index.ts";
+import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
 import { awaitPreFlight, end, type RestorePlan, soonMs, uidOf } from "./types.ts";
@@ -49,6 +55,11 @@ function latchSource(
     const message = `${source.uri} was taken at ${takenAt}, after this request, so it may have the data that was to be replaced. Nothing was changed. Create a new EtcdRestore, and name an older backup by its key if you need that.`;
     return end(observed, "Failed", message);
   }
+  const refusal = refusedSize(observed, source);
+  if (refusal !== undefined) {
+    const next = "Nothing was changed. Fix the cause, then create a new EtcdRestore.";
+    return end(observed, "Failed", `${refusal}. ${next}`);
+  }
   const more = isNew ? { source } : { source, ...uidOf(cluster) };
   const status = inPhase(restore, "PreFlight", `found ${sourceText(source)}`, now, more);
   if (warning === undefined) return { status, requeueMs: 0 };
@@ -56,6 +67,21 @@ function latchSource(
     it.phase === "PreFlight" ? { ...it, message: warning } : it,
   );
   return { status: { ...status, phases }, requeueMs: 0 };
+}
+
+/**
+ * A new cluster that needs more than another size is created, and waits without a volume. The plugin
+ * has no flag for a quota, so its user needs that EtcdCluster to set one.
+ */
+function refusedSize(
+  { restore, cluster }: ObservedRestore,
+  { sizes }: ResolvedSource,
+): string | undefined {
+  if (restore.spec.mode === "InPlace") return cluster && sizeRefusal(cluster, sizes)?.message;
+  // Nothing has validated spec.clusterSpec yet.
+  if (typeof restore.spec.clusterSpec?.storage?.size !== "string") return undefined;
+  const { message, size } = sizeRefusal(buildCluster(restore), sizes) ?? {};
+  return size && `in the new cluster's spec (spec.clusterSpec, or --size=${size}), ${message}`;
 }
 
 function sourceText({ uri, revision, point }: ResolvedSource): string {

@@ -9,7 +9,6 @@ import {
   type BootstrapRestore,
   controllerRef,
   type EtcdCluster,
-  hasFormed,
   type Job,
   type LatchedRestore,
   type RestoreSettings,
@@ -20,7 +19,7 @@ import {
 } from "../../../types/index.ts";
 import { accessEnv } from "../access.ts";
 import { digestOf } from "../digest.ts";
-import { firstMemoryMiB, followingMemoryMiB, fullMemoryMiB } from "../memory.ts";
+import { firstMemoryMiB, followingMemoryMiB, fullMemoryMiB, memoryForDataMiB } from "../memory.ts";
 import {
   annotationPromote,
   annotationSource,
@@ -163,13 +162,21 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
 }
 
 /**
- * A new cluster does not know how much data it will load. A restore in place expects as much as there is.
+ * A restore requests what a member needs for its backup. Without a known size it requests what the seed will,
+ * so that it runs wherever the cluster can. A standby and a pull follow data that may fill the quota.
  * The other Jobs request little, so that a full node cannot hold up a recovery.
  */
-function seedMemoryMiB(cluster: EtcdCluster, { kind }: SeedSource): number | undefined {
+function seedMemoryMiB(cluster: EtcdCluster, source: SeedSource): number | undefined {
+  const { kind } = source;
   if (kind === "init" || kind === "recovery") return firstMemoryMiB;
-  return hasFormed(cluster.status) ? followingMemoryMiB(cluster) : fullMemoryMiB(cluster);
+  if (kind === "pull" || standbyOf(source)) return fullMemoryMiB(cluster);
+  const bytes = cluster.status?.transition?.sizes?.snapshotBytes;
+  return bytes === undefined ? followingMemoryMiB(cluster) : memoryForDataMiB(cluster, bytes);
 }
+
+/** Ends the message about a restore's pod that is refused or cannot run. */
+export const restoreResourcesAdvice =
+  "if its resources are the cause, set job.resources in spec.bootstrap.restore, or in a new EtcdRestore";
 
 function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[]): V1PodSpec {
   if (source.kind === "restore") return restorePodSpec(spec, source.restore, env);

@@ -28,7 +28,7 @@ export async function observeRequests(
   Pick<Observed, "request" | "isCancelled" | "bootstrapSource" | "pastRestores" | "failedRestores">
 > {
   const restores = await listRestores(cluster, c);
-  const bootstrapSource = withLineages(await resolveBootstrap(cluster, c), restores);
+  const bootstrapSource = withFindings(await resolveBootstrap(cluster, c), restores);
   const request = nextRequest(cluster, restores);
   const running = cluster.status?.transition?.request;
   return {
@@ -77,17 +77,22 @@ async function resolveBootstrap(
   return isOpen ? resolveSource(c.api, metadata, restore, c.signal) : undefined;
 }
 
-/** An EtcdRestore gives its new cluster a key, and keeps the lineages that its look-up found. */
-function withLineages(
+/** An EtcdRestore gives its new cluster a key, and keeps the lineages and sizes that it has found. */
+function withFindings(
   found: Resolution | undefined,
   restores: readonly EtcdRestore[],
 ): Resolution | undefined {
   if (found?.kind !== "found") return found;
-  const { lineages } =
-    restores
-      .map(({ status }) => status?.source)
-      .find((it) => it?.lineages && isDeepStrictEqual(it.location, found.source.location)) ?? {};
-  return lineages ? { ...found, source: { ...found.source, lineages } } : found;
+  const { source } = found;
+  const same = restores
+    .flatMap(({ status }) => status?.source ?? [])
+    .filter((it) => isDeepStrictEqual(it.location, source.location));
+  const { lineages } = same.find((it) => it.lineages) ?? {};
+  const { sizes } = same.find((it) => it.sizes && !it.point === !source.point) ?? {};
+  return {
+    ...found,
+    source: { ...source, ...(lineages && { lineages }), ...(sizes && { sizes }) },
+  };
 }
 
 async function listRestores(
@@ -139,6 +144,7 @@ export function nextRequest(
     },
     ...(source.revision === undefined ? {} : { revision: source.revision }),
     ...(source.lineages === undefined ? {} : { lineages: source.lineages }),
+    ...(source.sizes === undefined ? {} : { sizes: source.sizes }),
   };
 }
 

@@ -178,12 +178,13 @@ export function backupSource(name: string, backup: EtcdBackup | undefined): Reso
     return { kind: "missing", reason: "BackupNotReady", message };
   }
   const { destination, encryption } = backup.spec;
-  const { uri, checksum, revision } = artifact;
+  const { uri, checksum, revision, sizes } = artifact;
   const key = storageKey(destination, uri);
   if (key === undefined) {
     const message = `EtcdBackup ${name} says its artifact is ${uri}, which is not in its destination; give source.location instead`;
     return { kind: "unfit", reason: "ArtifactElsewhere", message };
   }
   const location = { ...destination, key, checksum };
-  return { kind: "found", source: { location, uri, revision, ...(encryption && { encryption }) } };
+  const more = { ...(encryption && { encryption }), ...(sizes && { sizes }) };
+  return { kind: "found", source: { location, uri, revision, ...more } };
 }

@@ -12,7 +12,13 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../../types/index.ts";
-import { hasCondition, isReady, podName } from "../../objects/index.ts";
+import {
+  containerName,
+  hasCondition,
+  isReady,
+  podName,
+  restoreResourcesAdvice,
+} from "../../objects/index.ts";
 import type { PodTrouble } from "../types.ts";
 import type { Objects } from "./incarnations.ts";
 
@@ -45,7 +51,7 @@ export async function findPodTrouble(
 ): Promise<PodTrouble | undefined> {
   for (const owner of [...sets.filter((s) => s.spec?.replicas !== 0), ...jobs.filter(isOpen)]) {
     const refusal = await podRefusal(owner, pods, c);
-    const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}`;
+    const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}${adviceFor(owner)}`;
     if (refusal !== undefined) return { reason: "PodRefused", message };
   }
   const isWaiting = pods.some((pod) => pod.status?.phase === "Pending");
@@ -54,6 +60,12 @@ export async function findPodTrouble(
     ...sets.map((set) => evicted(set, pods, nowMs, c)),
   ]);
   return found.find((trouble) => trouble !== undefined);
+}
+
+/** spec.resources would change the members too. */
+function adviceFor({ spec }: StatefulSet | Job): string {
+  const args = spec?.template.spec?.containers.find((it) => it.name === containerName)?.args ?? [];
+  return args[1] === "restore" || args[1] === "standby" ? `; ${restoreResourcesAdvice}` : "";
 }
 
 const isOpen = (job: Job): boolean =>

@@ -24,7 +24,9 @@ import {
   podDefaultsOfImports,
   quantityBytes,
   quorum,
+  quotaBytes,
   resilienceDefaults,
+  restoreResourcesAdvice,
   type SeedSource,
   seedJobDigest,
   seedJobName,
@@ -60,6 +62,7 @@ import {
 import { pullSource } from "../import/snapshot.ts";
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
+import { largerSize, restoredSizes } from "../recovery/restore-size.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
 import { standbyAdoption, standbyWait, tellStandby } from "../recovery/standby.ts";
 import { firstPorts } from "../tls/status.ts";
@@ -397,7 +400,10 @@ function fillVolume(
       `the data source of ${name} has changed: replacing its volume`,
     );
   }
-  if (source.kind !== "recovery" && job?.state !== "complete" && hasOtherStorage(f, volume)) {
+  // The default quota of a new cluster follows spec.storage.size only while there is no volume.
+  const { liveBytes = 0 } = restoredSizes(bootstrapTransition(f), m);
+  const isWorthKeeping = job?.state === "complete" && liveBytes < quotaBytes(f.cluster);
+  if (source.kind !== "recovery" && !isWorthKeeping && hasOtherStorage(f, volume)) {
     return boot(
       deleteVolumeStep(volume),
       `spec.storage has changed: replacing the volume of ${name}`,
@@ -447,16 +453,17 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   }
   const wait = waitPlan(reason, `waiting for Job ${name}`, 2_000);
   const { seedProgress, standby } = f.observed;
+  const advice = source.kind === "restore" ? `; ${restoreResourcesAdvice}` : "";
   if (job.stuck === undefined) return withProgress(wait, seedProgress ?? standby?.progress);
   return {
     ...wait,
-    problem: { reason: "SeedJobStuck", message: `seed Job ${name}: ${job.stuck}` },
+    problem: { reason: "SeedJobStuck", message: `seed Job ${name}: ${job.stuck}${advice}` },
   };
 }
 
 function remedy(f: Facts, report: JobReport, source: SeedSource, retry: string): string {
   if (hasReason(report, "NotEnoughSpace") && isCopy(source)) {
-    return `raise ${f.status.standby ? "spec.storage.size" : sizeField(f.cluster)} to get a larger volume`;
+    return `raise ${f.status.standby ? "spec.storage.size" : sizeField(f.cluster)} to get a larger volume, of ${largerSize(f)} or more`;
   }
   const isReplay =
     source.kind === "restore" && !source.restore.standby && hasTarget(source.restore.source);

@@ -36,6 +36,7 @@ import {
   withNote,
   withWarning,
 } from "./phases.ts";
+import { refusedSize } from "./restore-size.ts";
 import { awaitSeedAccess, returnedUsers } from "./seed-access.ts";
 import { standbyMisuse } from "./standby.ts";
 
@@ -97,7 +98,7 @@ export function latchSource(
   source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
   note?: string,
 ): Plan {
-  const { location, revision, encryption, lineages, point } = source;
+  const { location, revision, encryption, lineages, point, sizes } = source;
   const { ifNoBackup: _, ...settings } = restore;
   const target = targetOf(restore.standby ? restore.source : point);
   const what = {
@@ -111,6 +112,7 @@ export function latchSource(
     },
     expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
     ...(lineages && { lineages }),
+    ...(sizes && { sizes }),
   } as const;
   return beginTransition(
     f,
@@ -159,12 +161,19 @@ function removeLookUp(f: Facts): Plan | undefined {
 }
 
 /**
+ * Holds back a seed whose data does not fit.
  * Enters Validating once the seed has its data. Later changes of the source are ignored. A schedule may
  * back the seed up as soon as it runs, and without the ancestors that backup would look unrelated.
  */
 export function bootstrapFilled(f: Facts): Plan | undefined {
   const t = bootstrapTransition(f);
   const seed = f.members.find((m) => m.name === t?.seed);
+  const refusal = t && refusedSize(f, t, seed);
+  if (refusal !== undefined) {
+    const message = `${refusal}. No cluster was formed and the backup is untouched.`;
+    const wait = waitPlan("Restoring", "the backup does not fit", 10_000);
+    return { ...wait, problem: { reason: "RestoreFailed", message } };
+  }
   if (t?.phase !== "Restoring" || seed?.volume?.joinOrder === undefined) return undefined;
   const location = t.restore?.source.location;
   const more = expectationOf(t, seed.job?.report);

@@ -3,7 +3,7 @@
  * src/operator/cluster/DESIGN.md#look-ups.
  */
 
-import { type JobReport, neededRelease } from "../../../../backup/index.ts";
+import { type JobReport, neededRelease, sizesOf } from "../../../../backup/index.ts";
 import { hasReason, inResourceTerms, type Job, type ResolvedSource } from "../../../types/index.ts";
 import {
   annotationTemplate,
@@ -117,15 +117,17 @@ const imageOf = ({ spec }: Job): string | undefined =>
 
 function sourceOf(
   { storage, encryption }: BackupSearch,
-  { key, sha256, revision, lineage, ancestors = [] }: NonNullable<JobReport["manifest"]>,
+  manifest: NonNullable<JobReport["manifest"]>,
   point: JobReport["point"],
 ): ResolvedSource {
+  const { key, sha256, revision, lineage, ancestors = [] } = manifest;
   return {
     // Another base serves for a point if this one has expired, so no checksum is fixed.
     location: { ...storage, key, ...(point ? {} : { checksum: `sha256:${sha256}` }) },
     uri: storageUri(storage, key),
     revision: point?.targetRevision ?? revision,
     ...(point && { point }),
+    sizes: sizesOf(manifest, point !== undefined),
     lineages: mergeAncestors([lineage, ...ancestors]),
     ...(encryption && { encryption }),
   };

@@ -1,5 +1,6 @@
 /** Starts status.transition, records its phases, and checks its seed. */
 import { type JobReport, neededRelease } from "../../../../backup/index.ts";
+import { binarySize } from "../../../../lib/sizes.ts";
 import {
   enterPhase,
   hasReason,
@@ -11,9 +12,10 @@ import {
   reachedText,
   type Transition,
 } from "../../../types/index.ts";
-import { mergeAncestors, type SeedSource } from "../../objects/index.ts";
+import { mergeAncestors, quotaBytes, type SeedSource } from "../../objects/index.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
 import { type Facts, stepPlan } from "../facts.ts";
+import { usedBytes, warnedShare } from "../quota.ts";
 import type { LatchSet, Plan, PlanReason } from "../types.ts";
 
 /** Whether the transition is still running. A finished one blocks nothing. */
@@ -27,7 +29,14 @@ export function beginTransition(
   f: Facts,
   what: Pick<
     Transition,
-    "kind" | "request" | "requestedSource" | "restore" | "survivor" | "expected" | "lineages"
+    | "kind"
+    | "request"
+    | "requestedSource"
+    | "restore"
+    | "survivor"
+    | "expected"
+    | "lineages"
+    | "sizes"
   >,
   identity: Pick<Transition, "token" | "seed"> = {
     token: f.context.fresh.token,
@@ -83,9 +92,16 @@ export function withWarning(plan: Plan, message: string | undefined): Plan {
 export function completePhase(f: Facts, t: Transition, message: string): Plan {
   const notes = t.phases.flatMap((p) => p.message ?? []);
   const reached = t.reached === undefined ? [] : [reachedText(t.reached)];
-  const warning = f.observed.promotionWarning;
+  const warning = f.observed.promotionWarning ?? fullnessWarning(f, t);
   const all = [message, ...reached, ...notes, ...(warning ? [warning] : [])];
   return withWarning(latchPhase(f, t, "Completed", all.join(". ")), warning);
+}
+
+/** A restore is refused only if it surely does not fit, so one that completes may have no room left. */
+function fullnessWarning(f: Facts, { kind }: Transition): string | undefined {
+  const [used, quota] = [usedBytes(f), quotaBytes(f.cluster)];
+  if (kind !== "Restore" || used < warnedShare * quota) return undefined;
+  return `The data takes ${binarySize(used)}, and puts are refused at the quota of ${binarySize(quota)}. Condition StorageReady says how to make room`;
 }
 
 /** For condition Progressing. */

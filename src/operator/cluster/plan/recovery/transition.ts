@@ -6,6 +6,7 @@
 import {
   cancelledMessage,
   conditionOf,
+  hasReason,
   isHandingOver,
   type Transition,
 } from "../../../types/index.ts";
@@ -39,6 +40,7 @@ import {
   withNote,
   withWarning,
 } from "./phases.ts";
+import { largerSize, refusedSize } from "./restore-size.ts";
 import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "./seed-access.ts";
 
 /**
@@ -89,7 +91,7 @@ function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
     // bringUpSeed() reports any problem.
     if (seed?.volume === undefined) return takeOver(f, t);
   } else {
-    const hopeless = reasonToGiveUp(f, t, seed);
+    const hopeless = refusedSize(f, t, seed) ?? reasonToGiveUp(f, t, seed);
     if (hopeless !== undefined) return fail(f, t, hopeless);
   }
   const { token, seed: name } = t;
@@ -117,6 +119,8 @@ function reasonToGiveUp(
   const job = seed?.volume?.joinOrder === undefined ? seed?.job : undefined;
   const failure = job?.report?.outcome === "Failed" ? job.report : undefined;
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
+  if (failure !== undefined && hasReason(failure, "NotEnoughSpace"))
+    return `raise spec.storage.size to ${largerSize(f)} or more: ${failureAdvice(failure)}`;
   if (failure !== undefined && (failed || !isTransient(failure))) return failureAdvice(failure);
   if (job?.state === "failed") return `Job ${seedJobName(t.seed)} failed without a report`;
   const { statefulSet, volume, pod } = seed ?? {};

@@ -1,0 +1,69 @@
+/**
+ * Decides whether data fits a cluster, and names the sizes to set. See
+ * src/operator/cluster/DESIGN.md#the-size-of-a-restore.
+ */
+
+import { type BackupSizes, volumeSizeFor } from "../../../backup/index.ts";
+import { binarySize } from "../../../lib/sizes.ts";
+import type { EtcdCluster } from "../../types/index.ts";
+import {
+  fittingQuotaBytes,
+  quantityBytes,
+  quotaBytes,
+  serverQuotaBytes,
+  wantedQuotaBytes,
+} from "./quota.ts";
+
+export interface SizeRefusal {
+  /** The fields to set, then the cause. Without a full stop. */
+  readonly message: string;
+  /** Set if this spec.storage.size is all that has to change. */
+  readonly size?: string;
+}
+
+/** A full cluster ends a little above its quota. This allows for that where the source's quota is unknown. */
+const overshoot = 1.05;
+
+/** The largest quota that the cluster gets without a change of its spec. */
+function reachableQuotaBytes(cluster: EtcdCluster): number {
+  const { spec, status } = cluster;
+  if (spec.etcdOptions?.quotaBackendBytes !== undefined) return quotaBytes(cluster);
+  const present = status?.clusterToken === undefined ? 0 : quotaBytes(cluster);
+  const ceiling = fittingQuotaBytes(spec.storage.maxSize ?? "0");
+  return Math.max(present, wantedQuotaBytes(cluster), ceiling);
+}
+
+/**
+ * Undefined unless the cluster would surely refuse puts. A quota as large as the source's always passes:
+ * a cluster that was full comes back full, and serves reads and deletes. The cluster need not exist yet.
+ */
+export function sizeRefusal(
+  cluster: EtcdCluster,
+  sizes: BackupSizes = {},
+): SizeRefusal | undefined {
+  const { liveBytes = 0, quotaBytes: ofSource } = sizes;
+  const quota = reachableQuotaBytes(cluster);
+  const isTooSmall =
+    ofSource === undefined ? liveBytes > overshoot * quota : liveBytes >= quota && ofSource > quota;
+  if (!isTooSmall) return undefined;
+  const advice = adviceFor(cluster, sizes);
+  const cause = `the data takes at least ${binarySize(liveBytes)}, and puts are refused at the quota of ${binarySize(quota)}`;
+  return { ...advice, message: `${advice.message}: ${cause}` };
+}
+
+function adviceFor(
+  { spec: { storage, etcdOptions } }: EtcdCluster,
+  sizes: BackupSizes,
+): SizeRefusal {
+  const size = volumeSizeFor(sizes);
+  if (storage.maxSize !== undefined) return { message: `set spec.storage.maxSize to ${size}` };
+  const volume = `spec.storage.size to ${size}`;
+  const quota = `spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}`;
+  // The default quota follows the volume only up to the server's default.
+  const isBeyondDefault =
+    fittingQuotaBytes(volumeSizeFor({ ...sizes, snapshotBytes: 0 })) > serverQuotaBytes;
+  if (etcdOptions?.quotaBackendBytes === undefined && !isBeyondDefault)
+    return { message: `set ${volume}`, size };
+  const isRoomy = quantityBytes(storage.size) >= quantityBytes(size);
+  return { message: isRoomy ? `set ${quota}` : `set ${volume} and ${quota}` };
+}
