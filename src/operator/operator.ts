@@ -24,9 +24,11 @@ import {
   type KubeApi,
   KubeCache,
   NamespaceClaims,
+  type ReconcileResult,
   type Resource,
   serveHealth,
   serveMetrics,
+  Wait,
   WorkQueue,
 } from "./runtime/index.ts";
 import {
@@ -64,19 +66,22 @@ export class Operator {
   readonly #deps: OperatorDeps;
   readonly #queue: WorkQueue;
   readonly #informers: readonly Watch[];
-  readonly #context: ReconcileContext;
+  readonly #context: ReconcileContext & { readonly cache: KubeCache; readonly random: Random };
   readonly #election: Election | undefined;
   /** Keyed by the first part of a queue key. */
   readonly #controllers: ReadonlyMap<string, KindController>;
   readonly #metrics;
   /** Start times of the running reconciles, by queue key. */
   readonly #reconciling = new Map<string, number>();
+  /** By queue key. A key has an entry only while a further reconcile is planned. */
+  readonly #waits = new Map<string, Wait>();
+  #isLeading = false;
 
   constructor(options: OperatorOptions, deps: OperatorDeps) {
     this.#options = options;
     this.#deps = deps;
     const { api, etcd, clock, random, logger } = deps;
-    this.#queue = new WorkQueue({ clock });
+    this.#queue = new WorkQueue({ clock, priorityOf: (key) => this.#priorityOf(key) });
     this.#metrics = createMetrics(
       () => this.#queue.depth,
       () => this.#silence(),
@@ -92,12 +97,8 @@ export class Operator {
         identity: options.identity,
       });
     }
-    const cache = new KubeCache(
-      api,
-      (resource, namespace) =>
-        this.#informers.find(
-          (w) => w.resource === resource && (w.namespace ?? namespace) === namespace,
-        )?.informer,
+    const cache = new KubeCache(api, (resource, namespace) =>
+      this.#informerOf(resource, namespace),
     );
     const shared = {
       api,
@@ -155,6 +156,7 @@ export class Operator {
       await this.#election?.acquire(signal);
       if (signal.aborted) return "stopped";
       this.#metrics.leader.set(1);
+      this.#isLeading = true;
       const workers = Array.from({ length: this.#options.workers }, () => this.#work(ended));
       const maintenance = this.#maintain(ended);
       const outcome = await this.#lead(signal);
@@ -188,15 +190,13 @@ export class Operator {
       await setImmediate();
       const key = await this.#queue.take();
       if (key === undefined) return;
-      const [kind = "", namespace = "", name = ""] = key.split("/");
-      const controller = this.#controllers.get(kind);
-      assert(controller !== undefined, "a key of a kind that is served");
+      const { controller, namespace, name } = this.#parse(key);
+      const wait = this.#waits.get(key) ?? new Wait(this.#context, "earlier");
+      this.#waits.set(key, wait);
       this.#reconciling.set(key, this.#deps.clock.nowMs());
       try {
-        const result = await reconcile(controller, namespace, name, this.#context, signal);
-        if (result.failed) this.#queue.retry(key);
-        else this.#queue.forget(key);
-        if (result.requeueMs !== undefined) this.#queue.addAfter(key, result.requeueMs);
+        const result = await reconcile(controller, namespace, name, wait, this.#context, signal);
+        this.#requeue(key, wait, result);
       } catch (error) {
         // A bug in one object's reconcile must not end the operator for all others.
         this.#deps.logger.error("unexpected error in a reconcile", {
@@ -210,6 +210,38 @@ export class Operator {
         this.#queue.done(key);
       }
     }
+  }
+
+  #parse(key: string): { controller: KindController; namespace: string; name: string } {
+    const [kind = "", namespace = "", name = ""] = key.split("/");
+    const controller = this.#controllers.get(kind);
+    assert(controller !== undefined, "a key of a kind that is served");
+    return { controller, namespace, name };
+  }
+
+  #requeue(key: string, wait: Wait, { failed, requeueMs, staleMsMax }: ReconcileResult): void {
+    const pauseMs = failed ? this.#queue.retry(key) : requeueMs;
+    if (!failed) this.#queue.forget(key);
+    if (requeueMs !== undefined) this.#queue.addAfter(key, requeueMs);
+    // A watch event has ended the wait during the reconcile.
+    if (this.#waits.get(key) !== wait) return;
+    if (pauseMs === undefined) this.#waits.delete(key);
+    else if (pauseMs === 0) this.#waits.set(key, new Wait(this.#context, "now"));
+    else wait.pause(pauseMs, staleMsMax);
+  }
+
+  /** A recent change counts more than urgency, since an incident may wait for its user for days. */
+  #priorityOf(key: string): number {
+    const { controller, namespace, name } = this.#parse(key);
+    const object = this.#informerOf(controller.resource, namespace)?.get(namespace, name);
+    const isUrgent = object !== undefined && controller.isUrgent?.(object);
+    return (this.#waits.get(key)?.isRecent ? 2 : 0) + (isUrgent ? 1 : 0);
+  }
+
+  #informerOf(resource: Resource, namespace: string | undefined): Informer<KubeObject> | undefined {
+    return this.#informers.find(
+      (w) => w.resource === resource && (w.namespace ?? namespace) === namespace,
+    )?.informer;
   }
 
   async #maintain(signal: AbortSignal): Promise<void> {
@@ -256,12 +288,18 @@ export class Operator {
     const object = now ?? before;
     if (object === undefined) return;
     const { namespace, name } = object.metadata;
+    // The first list shows no change, and another leader has dealt with the changes of its time.
+    const endsWaits = this.#isLeading && this.#informerOf(resource, namespace)?.synced;
     for (const [kind, controller] of this.#controllers) {
       const own = controller.resource === resource;
       // The operator's own status writes must not trigger another reconcile.
       const isDue = own && (isNews(now, before) || controller.wakes?.(object, before ?? object));
       const names = own ? (isDue ? [name] : []) : controller.concerns(object, now && before);
-      for (const one of names) if (one) this.#queue.add(`${kind}/${namespace}/${one}`);
+      for (const one of names.filter(Boolean)) {
+        const key = `${kind}/${namespace}/${one}`;
+        if (endsWaits) this.#waits.set(key, new Wait(this.#context, "now"));
+        this.#queue.add(key);
+      }
     }
   }
 

@@ -16,6 +16,7 @@ import {
   type NamespaceClaims,
   orUndefined,
   type ReconcileResult,
+  type Wait,
 } from "./runtime/index.ts";
 import { apiVersion, type Confinement, type Reason, type TlsMode } from "./types/index.ts";
 
@@ -53,6 +54,7 @@ export async function reconcile(
   controller: KindController,
   namespace: string,
   name: string,
+  wait: Wait,
   { api, cache, claims, events, metrics, logger: parent }: ReconcileContext,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
@@ -69,8 +71,10 @@ export async function reconcile(
       if (cached?.apiVersion === apiVersion) events.record(cached, servedBy(holder));
       return cached === undefined ? {} : { requeueMs: 10_000 };
     }
-    const idle = cached && (await controller.check?.(cached, bounded));
+    const idle = cached && (await controller.check?.(cached, bounded, wait));
     if (idle !== undefined) return idle;
+    // The next check must not know less than this reconcile, or the two would never agree.
+    wait.forget();
     const object = await orUndefined(api.get(controller.resource, namespace, name, bounded));
     if (object !== undefined) return await controller.reconcile(object, logger, bounded);
     controller.forget(namespace, name);

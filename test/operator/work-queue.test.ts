@@ -79,3 +79,29 @@ test("WorkQueue.retry() waits ever longer up to a bound, and forget() starts ane
   await measure();
   assert.deepEqual(waits, [100, 200, 400, 800, 1_000, 1_000, 100]);
 });
+
+test("WorkQueue hands out higher priorities first, also after a waiting key's has risen", async () => {
+  const priorities = new Map([["c", 1]]);
+  const priorityOf = (key: string): number => priorities.get(key) ?? 0;
+  const queue = new WorkQueue({ clock: new ManualClock(), priorityOf });
+  for (const key of "abcd") queue.add(key);
+  priorities.set("d", 2);
+  queue.add("d");
+  assert.deepEqual(await Promise.all([1, 2, 3, 4].map(() => queue.take())), [..."dcab"]);
+});
+
+test("WorkQueue starves no key while an urgent one keeps coming back", async () => {
+  const queue = new WorkQueue({
+    clock: new ManualClock(),
+    priorityOf: (key) => Number(key === "!"),
+  });
+  for (const key of "ab!") queue.add(key);
+  let order = "";
+  while (order.length < 12) {
+    const key = (await queue.take()) ?? "";
+    order += key;
+    queue.done(key);
+    queue.add(key);
+  }
+  assert.equal(order, "!!!a!!!b!!!a");
+});

@@ -16,6 +16,7 @@ import {
   type KubeReader,
   mayAct,
   type ReconcileResult,
+  type Wait,
 } from "../runtime/index.ts";
 import {
   type AuthStatus,
@@ -38,6 +39,8 @@ import { type AuthTask, isOpen, type ObservedAuth, reconciling, stalled } from "
 
 /** A reconcile starts no further step after this time. */
 const stepsMs = 5_000;
+/** A changed password reaches the members within a minute, also while another user waits. */
+const passwordsMs = 50_000;
 
 export class AuthController implements KindController<EtcdCluster> {
   readonly resource = resources.etcdClusters;
@@ -92,17 +95,23 @@ export class AuthController implements KindController<EtcdCluster> {
   }
 
   /** Plans from the caches and from the remembered state of the members. It only writes status. */
-  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<ReconcileResult | undefined> {
+  async check(
+    cluster: EtcdCluster,
+    signal: AbortSignal,
+    wait: Wait,
+  ): Promise<ReconcileResult | undefined> {
     if (cluster.metadata.deletionTimestamp !== undefined) return {};
     using stack = new DisposableStack();
-    const observation = await this.#observe(cluster, this.#options.cache, stack, signal);
+    const observation = await this.#observe(cluster, this.#options.cache, stack, signal, wait.api);
     if (observation === undefined) return {};
     const { observed } = observation;
     const plan = planAuth(observed);
     const hasSteps = plan.tasks.some(({ steps }) => steps.length > 0);
     if (hasSteps || !isDeepStrictEqual(plan.status, cluster.status?.auth)) return undefined;
     for (const task of plan.tasks) await this.#report(task, task.summary, observed, signal);
-    return { requeueMs: plan.tasks.some(isOpen) ? 0 : plan.requeueMs };
+    const requeueMs = plan.tasks.some(isOpen) ? 0 : plan.requeueMs;
+    const isReachable = (observed.stored ?? observed.denied) !== undefined;
+    return { requeueMs, ...(isReachable ? { staleMsMax: passwordsMs } : {}) };
   }
 
   async reconcile(
@@ -142,9 +151,15 @@ export class AuthController implements KindController<EtcdCluster> {
     return memory;
   }
 
-  #observe(cluster: EtcdCluster, reader: KubeReader, stack: DisposableStack, signal: AbortSignal) {
+  #observe(
+    cluster: EtcdCluster,
+    reader: KubeReader,
+    stack: DisposableStack,
+    signal: AbortSignal,
+    api = this.#options.api,
+  ) {
     const own = { auth: this.#auth, memory: this.#memory(cluster) };
-    const { api, etcd, clock, confinement, endpointOf } = this.#options;
+    const { etcd, clock, confinement, endpointOf } = this.#options;
     const shared = { api, etcd, clock, confinement, ...(endpointOf ? { endpointOf } : {}) };
     return observeAuth(cluster, { ...shared, ...own, reader, stack, signal });
   }

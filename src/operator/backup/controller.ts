@@ -13,8 +13,10 @@ import {
   type KubeReader,
   mayAct,
   type ReconcileResult,
+  type Wait,
 } from "../runtime/index.ts";
 import {
+  conditionOf,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
@@ -59,15 +61,24 @@ export class BackupController implements KindController<EtcdBackup> {
     return [object.kind === "Job" ? object.metadata.name : labelOf(object, labelJobName)];
   }
 
-  async check(backup: EtcdBackup): Promise<ReconcileResult | undefined> {
-    if (!isEnded(backup.status) || backup.metadata.deletionTimestamp !== undefined)
-      return undefined;
+  async check(
+    backup: EtcdBackup,
+    signal: AbortSignal,
+    wait: Wait,
+  ): Promise<ReconcileResult | undefined> {
+    if (backup.metadata.deletionTimestamp !== undefined) return undefined;
     const { defaultImage, clock } = this.#options;
-    const plan = planBackup({ backup, defaultImage, nowMs: clock.wallMs() });
+    const known = { defaultImage, nowMs: clock.wallMs() };
+    // The reconcile reports real errors.
+    const observed = isEnded(backup.status)
+      ? { ...known, backup }
+      : await observeBackup(backup, { ...known, api: wait.api, signal }).catch(() => undefined);
+    if (observed === undefined) return undefined;
+    const plan = planBackup(observed);
     if (!changesNothing(backup, plan)) return undefined;
     if (lacksRecord(backup, backupRecord(backup, plan.status))) return undefined;
     this.#measure(backup, plan.status);
-    return {};
+    return plan.requeueMs === undefined ? {} : { requeueMs: plan.requeueMs };
   }
 
   async reconcile(
@@ -158,11 +169,14 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
   async check(
     schedule: EtcdBackupSchedule,
     signal: AbortSignal,
+    wait: Wait,
   ): Promise<ReconcileResult | undefined> {
     const { api, cache, metrics } = this.#options;
+    // An archiver needs a changed Secret soon, but none runs before its cluster is ready.
+    const live = conditionOf(schedule, "Ready")?.reason === "ClusterNotReady" ? wait.api : api;
     // A cached cluster may lack fields that a newer definition has brought back.
     // The reconcile reports real errors.
-    const observed = await this.#observe(schedule, cache, signal).catch(() => undefined);
+    const observed = await this.#observe(schedule, cache, signal, live).catch(() => undefined);
     const plan = observed && planSchedule(observed);
     if (plan?.requeueMs === undefined || plan.step || plan.archiveNews) return undefined;
     const { status, requeueMs } = plan;
@@ -191,8 +205,9 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     schedule: EtcdBackupSchedule,
     api: KubeReader,
     signal: AbortSignal,
+    live = this.#options.api,
   ): Promise<ObservedSchedule> {
-    const { api: live, defaultImage, clock, platform } = this.#options;
+    const { defaultImage, clock, platform } = this.#options;
     const memory = this.#memories.get(keyOf(schedule)) ?? {};
     this.#memories.set(keyOf(schedule), memory);
     const context = { api, live, memory, defaultImage, nowMs: clock.wallMs(), signal };

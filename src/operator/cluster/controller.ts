@@ -16,6 +16,7 @@ import {
   orUndefined,
   type ReconcileResult,
   timeText,
+  type Wait,
 } from "../runtime/index.ts";
 import {
   type EtcdBackupSchedule,
@@ -23,6 +24,9 @@ import {
   type EtcdRestore,
   isDegrading,
   isFinal,
+  isHandedOver,
+  isHandingOver,
+  isMixed,
   isSameButArchive,
   type KubeObject,
   type Problem,
@@ -35,10 +39,10 @@ import { LastAnswers } from "./last-answers.ts";
 import { labelCluster, labelDetached, labelLastBackupOf } from "./objects/index.ts";
 import {
   HashComparison,
+  mayCompare,
   NodeReader,
   type Observation,
   type ObserveContext,
-  type ObservedSecrets,
   observe,
   observeSecrets,
 } from "./observe/index.ts";
@@ -53,10 +57,15 @@ import {
 } from "./plan/index.ts";
 
 const figuresMs = 60_000;
-/** An idle cluster's Secrets are read this often. */
-const secretsMs = 120_000;
+/** An observation of this length has waited for a silent member. */
+const slowMs = 2_000;
 
 const isIdle = (plan: Plan): boolean => !plan.busy && plan.problem === undefined;
+
+/** Whether the plan depends on members or on a Job's log, whose changes no watch reports. */
+const isPolled = ({ endpoints, observed }: Observation): boolean =>
+  endpoints.size > 0 ||
+  (observed.standby ?? observed.seedProgress ?? observed.import) !== undefined;
 
 /** What the controller keeps of a cluster between reconciles. */
 interface Memory {
@@ -65,14 +74,8 @@ interface Memory {
   readonly hashes: HashComparison;
   /** When indexes and sizes were last written. */
   figuresAtMs?: number;
-  /** The last reconcile found work or a problem, or it failed. */
-  isActive?: boolean;
-  /**
-   * The Secrets as a check last read them. A change of the cluster's annotations forces a new read.
-   */
-  secrets?:
-    | { readonly seen: ObservedSecrets; readonly atMs: number; readonly annotations: unknown }
-    | undefined;
+  /** How the last reconcile ended. While the cluster is active, a check would only delay the next one. */
+  state?: "idle" | "waiting" | "active";
   /** The last message in the log. */
   logged?: string;
 }
@@ -123,6 +126,18 @@ export class ClusterController implements KindController<EtcdCluster> {
     return [labels?.[labelCluster] ?? labels?.[labelDetached] ?? labels?.[labelLastBackupOf]];
   }
 
+  /** Clients may be waiting, or the cluster is a member short. */
+  isUrgent(cluster: EtcdCluster): boolean {
+    const { incident, replacing, transition, standby } = cluster.status ?? {};
+    const { promote, takeOver } = cluster.spec.bootstrap?.restore?.standby ?? {};
+    const isFollowing = standby !== undefined && !promote && !takeOver;
+    return (
+      (incident ?? replacing) !== undefined ||
+      (transition !== undefined && !isFinal(transition.phase) && !isFollowing) ||
+      (isHandingOver(cluster) && !isHandedOver(cluster))
+    );
+  }
+
   forget(namespace: string, name: string): void {
     this.#options.metrics.cluster.forget(namespace, name);
     this.#memories.get(`${namespace}/${name}`)?.hashes.stop();
@@ -130,48 +145,50 @@ export class ClusterController implements KindController<EtcdCluster> {
   }
 
   /**
-   * Observes and plans as `reconcile` does, but from the caches and the remembered Secrets. Members
-   * are not watched, so every idle cluster comes here every 15 s, and live reads would load the API
-   * server. It writes nothing except the members' indexes and sizes.
+   * Observes and plans as `reconcile` does, but from the caches and what `wait` remembers. Members
+   * are not watched, so every cluster comes here every few seconds, and live reads would load the API
+   * server. It writes only the members' indexes and sizes, and the conditions of a cluster where nothing runs.
    */
-  async check(cluster: EtcdCluster, signal: AbortSignal): Promise<ReconcileResult | undefined> {
-    const { cache, clock, metrics, logger } = this.#options;
-    const { generation, annotations } = cluster.metadata;
+  async check(
+    cluster: EtcdCluster,
+    signal: AbortSignal,
+    wait: Wait,
+  ): Promise<ReconcileResult | undefined> {
+    const { cache, metrics, logger } = this.#options;
     const memory = this.#memory(cluster);
-    if (memory.isActive || cluster.status?.observedGeneration !== generation) return undefined;
+    if (memory.state === "active" || (memory.state === "waiting" && wait.isNew)) return undefined;
+    if (cluster.status?.observedGeneration !== cluster.metadata.generation) return undefined;
     if (!(await isFinalBackupCurrent(cluster, this.#options, signal))) return undefined;
+    if (!(await wait.remember("unchanged", () => this.#isUnchanged(cluster, signal))))
+      return undefined;
     const context = this.#observeContext(cluster, cache, signal);
-    const atMs = clock.nowMs();
-    let { secrets } = memory;
-    if (
-      !secrets ||
-      atMs - secrets.atMs >= secretsMs ||
-      !isDeepStrictEqual(secrets.annotations, annotations)
-    ) {
-      if (!(await this.#isUnchanged(cluster, signal))) return undefined;
-      secrets = { seen: await observeSecrets(cluster, context), atMs, annotations };
-      memory.secrets = secrets;
-    }
-    const observation = await observe(cluster, { ...context, nodes: this.#nodes }, secrets.seen);
+    // Remembered as a whole, which saves parsing the certificates and keeps no CA's key.
+    const secrets = await wait.remember("secrets", () => observeSecrets(cluster, context));
+    // An import follows the user's own StatefulSet, which is not watched.
+    const api = isMixed(cluster) ? context.api : wait.api;
+    const observation = await observe(cluster, { ...context, api, nodes: this.#nodes }, secrets);
     if ("lost" in observation) return undefined;
     const planContext = this.#planContext(observation);
     const decided = plan(observation.observed, planContext);
-    const isStored = (freshFigures: boolean): boolean => {
+    if (decided.step !== undefined) return undefined;
+    if (!isIdle(decided) && mayCompare(observation.observed)) return undefined;
+    const isStored = (freshFigures: boolean, ignored: object = {}): boolean => {
       const input = { plan: decided, now: planContext.now, freshFigures };
-      return isDeepStrictEqual(
-        buildStatus(observation.observed, planContext, input),
-        cluster.status,
-      );
+      const status = buildStatus(observation.observed, planContext, input);
+      return isDeepStrictEqual({ ...status, ...ignored }, { ...cluster.status, ...ignored });
     };
-    if (!isIdle(decided) || !isStored(false)) return undefined;
-    if (this.#areFiguresDue(memory) && !isStored(true)) {
+    // Time alone changes the conditions of such a wait, and does so for many clusters at once.
+    const isDormant = !isPolled(observation) && !wait.isRecent;
+    if (!isStored(this.#areFiguresDue(memory))) {
+      if (!isStored(false, isDormant ? { conditions: [] } : {})) return undefined;
       if (!(await this.#isUnchanged(cluster, signal))) return undefined;
       await this.#writeStatus(observation, planContext, decided, signal);
     } else metrics.cluster.show(cluster, cluster.status ?? {});
     this.#reportPlan(cluster, decided, logger);
     metrics.cluster.showDefinition(cluster, false);
-    metrics.reconciles.inc({ result: "wait" });
-    return { requeueMs: decided.requeueMs };
+    metrics.reconciles.inc({ result: decided.problem ? "stop" : "wait" });
+    const { requeueMs } = decided;
+    return { requeueMs: isPolled(observation) ? requeueMs : wait.lengthen(requeueMs) };
   }
 
   /** Decides from live reads, so only this method takes steps. */
@@ -183,10 +200,11 @@ export class ClusterController implements KindController<EtcdCluster> {
     const ended = await reconcileFinalBackup(cluster, this.#options, logger, signal);
     if (ended !== undefined) return ended;
     const memory = this.#memory(cluster);
-    memory.isActive = true;
-    memory.secrets = undefined;
+    memory.state = "active";
+    const { api, clock } = this.#options;
+    const begunMs = clock.nowMs();
     const context = {
-      ...this.#observeContext(cluster, this.#options.api, signal),
+      ...this.#observeContext(cluster, api, signal),
       hashes: memory.hashes,
       nodes: this.#nodes,
     };
@@ -195,7 +213,6 @@ export class ClusterController implements KindController<EtcdCluster> {
       return this.#restoreLatches(cluster, observation.lost, logger, signal);
     const platform = await this.#options.platform.latchesFor(cluster, signal);
     const planContext = { ...this.#planContext(observation), platform };
-    const { api } = this.#options;
     const decided = await planAroundOverrides(observation.observed, planContext, api, signal);
     memory.hashes.isNeeded = decided.needsHashes === true;
     const { step } = decided;
@@ -206,8 +223,12 @@ export class ClusterController implements KindController<EtcdCluster> {
     const may = mayAct(this.#options.leaseRemainingMs());
     if (!may) logger.warn("not acting: the leader lease is about to run out");
     if (step === undefined || !may) {
-      await this.#writeStatus(observation, planContext, decided, signal);
-      memory.isActive = !isIdle(decided);
+      const { observed } = observation;
+      const isSlow =
+        clock.nowMs() - begunMs >= slowMs && observed.members.some((m) => m.probeError);
+      const written = await this.#writeStatus(observation, planContext, decided, signal);
+      if (isIdle(decided)) memory.state = "idle";
+      else if (written === cluster && !isSlow && !mayCompare(observed)) memory.state = "waiting";
       this.#options.metrics.reconciles.inc({ result: decided.problem ? "stop" : "wait" });
       return { requeueMs: decided.requeueMs };
     }

@@ -2,15 +2,17 @@
  * The EtcdRestore controller. A reconcile observes, plans, writes status and changes at most one object.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
-import { recordText, writeRecord } from "../record.ts";
+import { lacksRecord, recordText, writeRecord } from "../record.ts";
 import {
   actSignal,
   type KindController,
   mayAct,
   type ReconcileResult,
   timeText,
+  type Wait,
 } from "../runtime/index.ts";
 import {
   type EtcdCluster,
@@ -46,6 +48,27 @@ export class RestoreController implements KindController<EtcdRestore> {
 
   forget(namespace: string, name: string): void {
     this.#waiting.delete(`${namespace}/${name}`);
+  }
+
+  isUrgent({ status }: EtcdRestore): boolean {
+    return !isFinal(status?.phase ?? "Pending");
+  }
+
+  async check(
+    restore: EtcdRestore,
+    signal: AbortSignal,
+    wait: Wait,
+  ): Promise<ReconcileResult | undefined> {
+    if (wait.isNew || restore.metadata.deletionTimestamp !== undefined) return undefined;
+    if (isFinal(restore.status?.phase ?? "Pending")) return undefined;
+    if (lacksRecord(restore, recordText(restore, undefined))) return undefined;
+    const context = { ...this.#options, api: wait.api, waiting: this.#waiting };
+    // The reconcile reports real errors.
+    const observed = await observeRestore(restore, context, signal).catch(() => undefined);
+    if (observed === undefined) return undefined;
+    const { status, make, remove, endsLookUp, requeueMs } = planRestore(observed);
+    if (make || remove || endsLookUp || !requeueMs) return undefined;
+    return isDeepStrictEqual(status, restore.status) ? { requeueMs } : undefined;
   }
 
   async reconcile(

@@ -26,6 +26,10 @@ export class KubeCache implements KubeReader {
     this.#find = find;
   }
 
+  isWatching(resource: Resource, namespace: string | undefined): boolean {
+    return this.#find(resource, namespace)?.isWatching === true;
+  }
+
   async get<T extends KubeObject>(
     resource: Resource,
     namespace: string | undefined,

@@ -3,11 +3,14 @@
 import type { Logger } from "../../ports/index.ts";
 import type { KubeObject } from "./objects.ts";
 import type { Resource } from "./resource.ts";
+import type { Wait } from "./wait.ts";
 
-/** Delay until the next reconcile. After a failure the queue backs off. */
+/** Delay until the next reconcile, which is 0 after a step. After a failure the queue backs off. */
 export interface ReconcileResult {
   readonly requeueMs?: number;
   readonly failed?: boolean;
+  /** Lowers the age up to which the next check may use remembered answers. */
+  readonly staleMsMax?: number;
 }
 
 /** Reconciles the objects of one kind. Reconciles of the same object never overlap. */
@@ -30,9 +33,11 @@ export interface KindController<T extends KubeObject = KubeObject> {
   /**
    * Runs before each reconcile, with cached reads, and never takes a step. If it returns a result,
    * there is nothing to do and the reconcile is skipped. It is a method of its own so that idle
-   * objects cost no live reads, while no step can come from a stale cache.
+   * and waiting objects cost no live reads, while no step can come from a stale cache.
    */
-  check?(object: T, signal: AbortSignal): Promise<ReconcileResult | undefined>;
+  check?(object: T, signal: AbortSignal, wait: Wait): Promise<ReconcileResult | undefined>;
+  /** Whether this cached object goes before others in the queue. */
+  isUrgent?(object: T): boolean;
   /** Whether this change of an object's status needs a reconcile. By default none does. */
   wakes?(now: T, before: T): boolean;
   /** Runs instead of `reconcile` if the object does not exist. */

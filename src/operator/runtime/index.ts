@@ -19,4 +19,5 @@ export { isOverridden, isSameContent } from "./overridden.ts";
 export type { Resource } from "./resource.ts";
 export { acceptAddressAsName } from "./server-name.ts";
 export { timeText } from "./time.ts";
+export { Wait } from "./wait.ts";
 export { WorkQueue } from "./work-queue.ts";

@@ -1,6 +1,7 @@
 /**
  * A work queue with the contract of client-go's rate-limited queue. A key is queued at most once
  * and has at most one worker. A failing key is retried with exponential backoff.
+ * Keys of a higher priority go first.
  */
 import type { Cancel, Clock } from "../../ports/index.ts";
 
@@ -9,26 +10,34 @@ interface WorkQueueOptions {
   /** Delay after the first failure; doubles up to `backoffMsMax`. */
   readonly backoffMs?: number;
   readonly backoffMsMax?: number;
+  /** Asked whenever a key is added. */
+  readonly priorityOf?: (key: string) => number;
 }
+
+/** One turn in so many goes to the key that has waited longest, so no key starves. */
+const turnsPerRound = 4;
 
 export class WorkQueue {
   readonly #clock: Clock;
   readonly #backoffMs: number;
   readonly #backoffMsMax: number;
-  /** Waiting keys in order; disjoint from `#working`. */
-  readonly #waiting = new Set<string>();
+  readonly #priorityOf: (key: string) => number;
+  /** The priorities of the waiting keys, the oldest key first; disjoint from `#working`. */
+  readonly #waiting = new Map<string, number>();
   readonly #working = new Set<string>();
   /** Keys that were added while a worker had them. */
   readonly #again = new Set<string>();
   readonly #failures = new Map<string, number>();
   readonly #later = new Map<string, { readonly atMs: number; readonly cancel: Cancel }>();
   readonly #takers: ((key: string | undefined) => void)[] = [];
+  #turns = 0;
   #closed = false;
 
   constructor(options: WorkQueueOptions) {
     this.#clock = options.clock;
     this.#backoffMs = options.backoffMs ?? 500;
     this.#backoffMsMax = options.backoffMsMax ?? 60_000;
+    this.#priorityOf = options.priorityOf ?? (() => 0);
   }
 
   /** The number of waiting keys. */
@@ -37,14 +46,14 @@ export class WorkQueue {
   }
 
   add(key: string): void {
-    if (this.#closed || this.#waiting.has(key)) return;
+    if (this.#closed) return;
     if (this.#working.has(key)) {
       this.#again.add(key);
       return;
     }
     const taker = this.#takers.shift();
     if (taker === undefined) {
-      this.#waiting.add(key);
+      this.#waiting.set(key, this.#priorityOf(key));
       return;
     }
     this.#working.add(key);
@@ -65,11 +74,13 @@ export class WorkQueue {
     this.#later.set(key, { atMs, cancel });
   }
 
-  /** Adds the key after a pause that grows with each failure in a row. */
-  retry(key: string): void {
+  /** Adds the key after a pause that grows with each failure in a row. Returns the pause. */
+  retry(key: string): number {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
-    this.addAfter(key, Math.min(this.#backoffMs * 2 ** Math.min(failures, 20), this.#backoffMsMax));
+    const ms = Math.min(this.#backoffMs * 2 ** Math.min(failures, 20), this.#backoffMsMax);
+    this.addAfter(key, ms);
+    return ms;
   }
 
   /** Resets the key's backoff. */
@@ -79,12 +90,23 @@ export class WorkQueue {
 
   /** The next key, undefined once the queue is closed. Call `done` when it was worked on. */
   take(): Promise<string | undefined> {
-    const [key] = this.#waiting;
+    this.#turns += 1;
+    const [oldest] = this.#waiting.keys();
+    const key = this.#turns % turnsPerRound === 0 ? oldest : this.#mostUrgent();
     if (this.#closed) return Promise.resolve(undefined);
     if (key === undefined) return new Promise((resolve) => this.#takers.push(resolve));
     this.#waiting.delete(key);
     this.#working.add(key);
     return Promise.resolve(key);
+  }
+
+  #mostUrgent(): string | undefined {
+    let first: string | undefined;
+    let highest = Number.NEGATIVE_INFINITY;
+    for (const [key, priority] of this.#waiting) {
+      if (priority > highest) [first, highest] = [key, priority];
+    }
+    return first;
   }
 
   done(key: string): void {

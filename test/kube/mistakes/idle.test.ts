@@ -15,7 +15,6 @@ import {
   settled,
   skip,
   startOperator,
-  wake,
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { type EtcdBackupSchedule, holdsNow, resources } from "../../../src/operator/types/index.ts";
@@ -84,23 +83,16 @@ test("an idle cluster and its schedule cost no request, and an alarm is still no
   await api.delete(resources.etcdClusters, "idle", "idle");
 });
 
-test("a deleted Secret of an idle cluster is made again after two minutes, or at an annotation", {
-  skip,
-}, async (t) => {
-  const clock = hastyClock();
-  await using _operator = startOperator(["--leader-elect=false"], clock);
+test("a deleted Secret of an idle cluster is made again", { skip }, async (t) => {
+  await using _operator = startOperator(["--leader-elect=false"], hastyClock());
   await api.create(resources.etcdClusters, make("rare", {}));
+  await settled("rare", 1);
   const { mock } = t.mock.method(etcd, "status");
-  for (const ask of [() => clock.skip(120_000), () => wake("rare")]) {
-    await settled("rare", 1);
-    mock.resetCalls();
-    await until(
-      "some checks",
-      () => mock.calls.filter((call) => call.arguments[0].includes("rare")).length >= 3,
-    );
-    await api.delete(resources.secrets, "default", "rare-server");
-    await ask();
-    await until("the Secret", () => api.get(resources.secrets, "default", "rare-server"));
-  }
+  await until(
+    "some checks",
+    () => mock.calls.filter((call) => call.arguments[0].includes("rare")).length >= 3,
+  );
+  await api.delete(resources.secrets, "default", "rare-server");
+  await until("the Secret", () => api.get(resources.secrets, "default", "rare-server"));
   await api.delete(resources.etcdClusters, "default", "rare");
 });

@@ -6,11 +6,10 @@ export { NodeReader } from "./nodes.ts";
 export {
   defaultEndpoint,
   type Observation,
-  type ObservedSecrets,
   observe,
   observeSecrets,
 } from "./observe.ts";
-export { HashComparison } from "./recovery/hashes.ts";
+export { HashComparison, mayCompare } from "./recovery/hashes.ts";
 export { observeLookUp } from "./recovery/look-up.ts";
 export { promotionWarning } from "./recovery/promotion.ts";
 export { requestOf } from "./recovery/requests.ts";

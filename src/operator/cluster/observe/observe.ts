@@ -83,7 +83,7 @@ interface LostLatches {
 }
 
 /** What the cluster's Secrets hold. They are not watched. */
-export interface ObservedSecrets extends ObservedUser {
+interface ObservedSecrets extends ObservedUser {
   readonly secured: Awaited<ReturnType<typeof observeTls>>;
 }
 

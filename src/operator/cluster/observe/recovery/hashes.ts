@@ -44,6 +44,10 @@ function transitionRound(
   return { key: clusterToken, members: allVoters(cluster, present) };
 }
 
+/** Whether a plan may be waiting for a comparison. */
+export const mayCompare = (observed: Observed): boolean =>
+  isMixed(observed.cluster) || Boolean(transitionRound(observed.cluster, observed)?.members.length);
+
 /** The first old member with each learner, and the last old member with all voters. */
 function importRound(
   cluster: EtcdCluster,
