@@ -34,6 +34,11 @@ const searches: Readonly<Record<string, Search>> = {
     args: (seconds) => ["test/process/walk/cli.ts", `--seconds=${seconds}`],
     fixedIn: "test/process/walk/walk.test.ts",
   },
+  operator: {
+    share: 1,
+    args: (seconds) => ["test/operator/platform/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/operator/platform/seeds.sweep.test.ts",
+  },
   fuzz: {
     share: 1,
     args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],

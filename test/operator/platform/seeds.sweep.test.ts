@@ -1,0 +1,19 @@
+// Plays fixed seeds on a Kubernetes that says no. `npm run search -- operator` plays fresh ones.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { playSeed } from "./sweep.ts";
+
+const seeds = Array.from({ length: 50 }, (_, i) => i + 1);
+
+test("the operator costs no member and no zone, is Ready only with writes, and explains each wait", () => {
+  const met = new Set(seeds.flatMap(playSeed));
+  assert.deepEqual([...met].sort(), [
+    "admission",
+    "alarm",
+    "any",
+    "driver",
+    "kubelet",
+    "scheduler",
+  ]);
+});

@@ -1,0 +1,98 @@
+/** Draws a platform and a cluster's life from a seed, and checks the rules. */
+
+import assert from "node:assert/strict";
+import { seededRandom } from "../../../rigs/random.ts";
+import { labelCluster, labelZone } from "../../../src/operator/cluster/objects/index.ts";
+import { drivers } from "./driver.ts";
+import { blockades, changes, type Events, makeRoom, type Pick, squeezes } from "./events.ts";
+import { Operator } from "./operator.ts";
+import { largeNodeMiB, Platform } from "./platform.ts";
+import { fewerServing, serving, silentWait, unevenSpread, waits } from "./rules.ts";
+
+const episodes = 5;
+
+/** That of the example for production. */
+const hardSpread = {
+  maxSkew: 1,
+  topologyKey: labelZone,
+  whenUnsatisfiable: "DoNotSchedule",
+  labelSelector: { matchLabels: { [labelCluster]: "a" } },
+};
+
+function drawPlatform(pick: Pick): Platform {
+  const world = new Platform("a", {
+    replicas: pick([1, 3, 3, 5, 5]),
+    storage: pick([
+      { size: "1Gi" },
+      { size: "1Gi", maxSize: "20Gi" },
+      { size: "2Gi", maxSize: "20Gi" },
+      { size: "10Gi" },
+    ]),
+    ...pick([{}, { pod: { topologySpreadConstraints: [hardSpread] } }]),
+  });
+  const zones = [...pick(["x", "xyz", "xyz", "xxyyzz"])];
+  world.machines = zones.map((zone, i) => ({ name: `node${i}`, zone, memoryMiB: largeNodeMiB }));
+  world.breakTie = pick;
+  world.driver = pick(["online", "online", ...drivers]);
+  world.resize = pick(["possible", "possible", "unsupported"]);
+  world.autoscalerMs = pick([120_000, 600_000, Infinity, Infinity]);
+  return world;
+}
+
+/** Begins and ends at rest. Returns the kinds of waits that have lasted. */
+function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
+  const happen = (events: Events): void => {
+    const [name, event] = pick(Object.entries(events));
+    event(world, pick);
+    operator.log.push(
+      `${name}: ${JSON.stringify([world.cluster.spec.replicas, world.policy, world.machines.map((it) => it.memoryMiB)])}`,
+    );
+  };
+  const [before, wasEven] = [serving(world).length, unevenSpread(world) === undefined];
+  world.hadFreeChoice = true;
+  happen(squeezes);
+  for (let left = pick([1, 2, 3]); left > 0; left--) {
+    happen(changes);
+    for (let passes = pick([0, 2, 5, 11, 30]); passes > 0; passes--) operator.pass();
+    if (pick([true, false, false])) operator.kill(pick([3, 30, 600]));
+  }
+  operator.settle();
+  assert.ifError(fewerServing(world, before));
+  const isWhole = serving(world).length === world.cluster.spec.replicas;
+  if (wasEven && isWhole && world.hadFreeChoice) assert.ifError(unevenSpread(world));
+  assert.ifError(silentWait(world));
+  const lasting = waits(world);
+  if (pick([true, false, false, false])) {
+    // A member on a deleted claim would be lost by its eviction.
+    if (![...world.volumes.values()].some((it) => it.deleting)) happen(blockades);
+    operator.settle();
+    assert.ifError(silentWait(world));
+    lasting.push(...waits(world));
+    happen({ "room is made": makeRoom });
+    operator.settle();
+    assert.ifError(fewerServing(world, world.cluster.spec.replicas));
+  }
+  return lasting.map(([kind]) => kind);
+}
+
+/** Returns the kinds of waits that the seed has met. An error has the whole story. */
+export function playSeed(seed: number): string[] {
+  const random = seededRandom(seed);
+  const pick: Pick = <T>(choices: readonly T[]) => choices[random.below(choices.length)] as T;
+  const world = drawPlatform(pick);
+  const operator = new Operator(world);
+  try {
+    operator.settle();
+    return Array.from({ length: episodes }, () => playEpisode(world, operator, pick)).flat();
+  } catch (cause) {
+    const { driver, resize, autoscalerMs, cluster } = world;
+    const story = [
+      `seed ${seed}: ${(cause as Error).message}`,
+      ...operator.log,
+      JSON.stringify({ driver, resize, autoscalerMs, ...cluster.spec }),
+      [...world.volumeZones].join(" "),
+      ...(cluster.status?.problems ?? []).map((it) => `${it.reason}: ${it.message}`),
+    ];
+    throw new Error(story.join("\n"), { cause });
+  }
+}
