@@ -32,6 +32,7 @@ import { lossProblem } from "./members/replace.ts";
 import { sickProblem } from "./members/sick.ts";
 import { concentration } from "./members/zones.ts";
 import { noProgress } from "./no-progress.ts";
+import { pendingPod, podTrouble } from "./pod-waits.ts";
 import { isOverQuota, quotaProblem } from "./quota.ts";
 import { quorumProblem } from "./recovery/recovery.ts";
 import { serviceProblem } from "./services.ts";
@@ -52,7 +53,7 @@ const asWarning = (found: Finding | undefined): Finding | undefined =>
 
 /** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
 const causeChecks: readonly Check[] = [
-  (f) => f.observed.podTrouble,
+  podTrouble,
   oomKill,
   behindProblem,
   handoverProblem,
@@ -73,7 +74,7 @@ const servingChecks: readonly Check[] = [
   (f) => asWarning(windowProblem(f)),
 ];
 
-const otherChecks: readonly Check[] = [accessFinding, spaceProblem, superseded, concentration];
+const otherChecks: readonly Check[] = [pendingPod, accessFinding, spaceProblem, superseded, concentration];
 
 /** Adds the list to the stages' plan. Its `problem` becomes the one that condition Degraded shows. */
 export function withProblems(f: Facts, decided: Plan): Plan {

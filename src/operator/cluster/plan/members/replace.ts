@@ -95,10 +95,10 @@ function unplaced(f: Facts): Problem | undefined {
   if (m?.volume === undefined || surplus(f).includes(m)) return undefined;
   if (failedTemplate(f)?.member === m.name) {
     // A replacement would get the same template and find no node either.
-    const message = `${failedTemplateAdvice(f)}, or free resources on its node; ${f.healthyVoters} of ${f.voterCount} members serve`;
+    const message = `${failedTemplateAdvice(f)}, or free resources on its node to fit spec.resources; ${f.healthyVoters} of ${f.voterCount} members serve`;
     return { reason: "MemberPending", message };
   }
-  const message = `${m.name} waits for a node (${m.pod?.stuck}). To bring it back with its data, uncordon its node. If the node is gone for good, delete its volume (kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}) to have the member replaced. ${f.healthyVoters} of ${f.voterCount} members serve`;
+  const message = `${m.name} waits for a node (${m.pod?.stuck}). To bring it back with its data, uncordon its node or make room on it. If the node is gone for good, delete its volume (kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}) to have the member replaced. ${f.healthyVoters} of ${f.voterCount} members serve`;
   return { reason: "MemberPending", message };
 }
 
