@@ -43,8 +43,8 @@ export class Platform extends World {
   autoscalerMs = Number.POSITIVE_INFINITY;
   /** Chooses among nodes with the same score. */
   breakTie = (nodes: readonly Node[]): Node => nodes[0] as Node;
-  /** Becomes false if a new volume is bound while a zone is full, or while the scheduler cannot see another voter. */
-  hadFreeChoice = true;
+  /** The members whose volumes were bound while a zone was full, or while a voter had no pod for the scheduler to count. */
+  readonly boundByForce = new Set<string>();
   /** By member. A volume is bound in the zone of its first pod. */
   readonly volumeZones = new Map<string, string>();
   /** By member: why admission has refused its pod in the last turn. */
@@ -200,7 +200,7 @@ export class Platform extends World {
       return undefined;
     }
     const node = this.breakTie(best);
-    if (!this.volumeZones.has(member)) this.hadFreeChoice &&= this.#isChoiceFree(pod);
+    if (!this.volumeZones.has(member) && !this.#isChoiceFree(pod)) this.boundByForce.add(member);
     this.#nodeOfPod.set(pod, node);
     this.volumeZones.set(member, node.zone);
     expand(this.driver, volume, this.now, true);

@@ -40,7 +40,7 @@ export function waits(world: Platform): [kind: string, causes: string[]][] {
   const wantedBytes = quantityBytes(storageSize(world.cluster));
   const small = votersOf(world)
     .flatMap((it) => world.volumes.get(it) ?? [])
-    .filter((it) => quantityBytes(it.capacity ?? it.size) < wantedBytes);
+    .filter((it) => !it.deleting && quantityBytes(it.capacity ?? it.size) < wantedBytes);
   const ofServing = world.hasQuorum() && {
     kubelet: pods.flatMap((it) =>
       it.memory?.pending ? [it.memory.pending, "ResourceQuota", "exceeded quota"] : [],

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../rigs/random.ts";
 import { labelCluster, labelZone } from "../../../src/operator/cluster/objects/index.ts";
+import { harm, votersOf } from "../losses.ts";
 import { drivers } from "./driver.ts";
 import { blockades, changes, type Events, makeRoom, type Pick, squeezes } from "./events.ts";
 import { Operator } from "./operator.ts";
@@ -39,6 +40,17 @@ function drawPlatform(pick: Pick): Platform {
   return world;
 }
 
+/** A hard spread can keep a member out of a zone that the scheduler has crowded. The user then deletes the claim that status names. */
+function followAdvice(world: Platform): boolean {
+  const [, member = ""] =
+    /delete pvc data-([\w-]+)/.exec(JSON.stringify(world.cluster.status?.problems)) ?? [];
+  const zone = world.volumeZones.get(member);
+  const isCrowded = [...world.boundByForce].some((it) => world.volumeZones.get(it) === zone);
+  if (!isCrowded || world.volumes.get(member)?.deleting !== false) return false;
+  harm(world, member, "volume-deleted");
+  return true;
+}
+
 /** Begins and ends at rest. Returns the kinds of waits that have lasted. */
 function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
   const happen = (events: Events): void => {
@@ -49,7 +61,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
     );
   };
   const [before, wasEven] = [serving(world).length, unevenSpread(world) === undefined];
-  world.hadFreeChoice = true;
+  const settled = votersOf(world);
   happen(squeezes);
   for (let left = pick([1, 2, 3]); left > 0; left--) {
     happen(changes);
@@ -59,7 +71,10 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   operator.settle();
   assert.ifError(fewerServing(world, before));
   const isWhole = serving(world).length === world.cluster.spec.replicas;
-  if (wasEven && isWhole && world.hadFreeChoice) assert.ifError(unevenSpread(world));
+  const wasForced = votersOf(world).some(
+    (it) => world.boundByForce.has(it) && !settled.includes(it),
+  );
+  if (wasEven && isWhole && !wasForced) assert.ifError(unevenSpread(world));
   assert.ifError(silentWait(world));
   const lasting = waits(world);
   if (pick([true, false, false, false])) {
@@ -70,6 +85,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
     lasting.push(...waits(world));
     happen({ "room is made": makeRoom });
     operator.settle();
+    while (followAdvice(world)) operator.settle();
     assert.ifError(fewerServing(world, world.cluster.spec.replicas));
   }
   return lasting.map(([kind]) => kind);

@@ -47,7 +47,7 @@ import { prepareSeed } from "./recovery/seed-access.ts";
 import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
 import { labelForAliases, latchAddresses, surplusServices } from "./services.ts";
 import { followData } from "./sizes/ceiling.ts";
-import { lowerMemory, raiseMemory, templateMemory } from "./sizes/memory.ts";
+import { lowerMemory, raiseMemory, templateMemory, yieldToVoter } from "./sizes/memory.ts";
 import { quotasProblem, refuseRollback, setQuotas } from "./sizes/prefix-quotas.ts";
 import { specProblems } from "./spec.ts";
 import { growQuota, growVolumes, quotaWarning } from "./storage.ts";
@@ -103,7 +103,7 @@ const requestsAndIncarnations = [
 ];
 
 /** What may bring a quorum back, or lets the user consent to a recovery. */
-const repairsWithoutQuorum = [quorumIncident, missingSets, retemplateBroken];
+const repairsWithoutQuorum = [quorumIncident, yieldToVoter, missingSets, retemplateBroken];
 
 /** No later stage runs without a linearizable member list. */
 const quorumGate = [refused, lostQuorum];

@@ -52,12 +52,7 @@ const asWarning = (found: Finding | undefined): Finding | undefined =>
   found && { ...found, severity: "Warning" };
 
 /** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
-const causeChecks: readonly Check[] = [
-  podTrouble,
-  oomKill,
-  behindProblem,
-  handoverProblem,
-];
+const causeChecks: readonly Check[] = [podTrouble, oomKill, behindProblem, handoverProblem];
 
 /** These need a formed cluster and its member list. */
 const servingChecks: readonly Check[] = [
@@ -74,7 +69,13 @@ const servingChecks: readonly Check[] = [
   (f) => asWarning(windowProblem(f)),
 ];
 
-const otherChecks: readonly Check[] = [pendingPod, accessFinding, spaceProblem, superseded, concentration];
+const otherChecks: readonly Check[] = [
+  pendingPod,
+  accessFinding,
+  spaceProblem,
+  superseded,
+  concentration,
+];
 
 /** Adds the list to the stages' plan. Its `problem` becomes the one that condition Degraded shows. */
 export function withProblems(f: Facts, decided: Plan): Plan {

@@ -21,7 +21,7 @@ import {
 } from "../facts.ts";
 import type { Plan } from "../types.ts";
 import { getsNoPod, podStale, setStale } from "../update/rollout.ts";
-import { applySet } from "../update/template.ts";
+import { applySet, lockedOutVoter } from "../update/template.ts";
 import { isInWindow } from "../update/update-gate.ts";
 import { leastRequestMiB, requestObstacle } from "./room.ts";
 
@@ -67,8 +67,8 @@ function resize(
   return stepPlan(step, reason, `${verb} the memory request of ${name} to ${requestMiB}Mi`);
 }
 
-/** Why memory requests keep the member from starting. Undefined while its pod may still wait for a node. */
-function shortage(f: Facts, m: ObservedMember): string | undefined {
+/** The scheduler's lack of memory, or this refusal of admission. Undefined while its pod may still wait for a node. */
+function shortage(f: Facts, m: ObservedMember, refusal: RegExp): string | undefined {
   if (m.pod !== undefined) {
     const canWait = f.members.includes(m) && (hasQuorum(f) || isBriefSilence(f));
     const waits = canWait && msSince(f, m.pod.createdAt) < autoscalerMs;
@@ -76,7 +76,7 @@ function shortage(f: Facts, m: ObservedMember): string | undefined {
   }
   const trouble = f.observed.podTrouble;
   if (!getsNoPod(f, m) || trouble?.reason !== "PodRefused") return undefined;
-  return /(?<!limits\.)memory/.test(trouble.message) ? trouble.message : undefined;
+  return refusal.test(trouble.message) ? trouble.message : undefined;
 }
 
 /** Takes back a raise that has not reached its template: the members have never all run with it. */
@@ -110,11 +110,25 @@ function startWithLess(f: Facts, m: ObservedMember, cause: string): Plan | undef
 export function lowerMemory(f: Facts): Plan | undefined {
   if (followingMemoryMiB(f.cluster) === undefined) return undefined;
   for (const m of [...started(f), ...(f.observed.next?.members ?? [])]) {
-    const cause = shortage(f, m);
+    const cause = shortage(f, m, /(?<!limits\.)memory/);
     const plan = cause && (takeBack(f) ?? startWithLess(f, m, cause));
     if (plan) return plan;
   }
   return undefined;
+}
+
+/** A joining member that has waited for room takes that of the only voter, if the voter's pod is evicted. */
+export function yieldToVoter(f: Facts): Plan | undefined {
+  const voter = lockedOutVoter(f);
+  if (voter === undefined || shortage(f, voter, /exceeded quota/) === undefined) return undefined;
+  const { name, statefulSet } = started(f).find((m) => m !== voter) ?? {};
+  if (name === undefined || statefulSet === undefined) return undefined;
+  const step = deleteStep("StatefulSet", name, statefulSet.uid);
+  return stepPlan(
+    step,
+    "StartingMember",
+    `stopping ${name} until the only voter ${voter.name} has its pod`,
+  );
 }
 
 /** The room that a member leaves while it restarts only looks free. */

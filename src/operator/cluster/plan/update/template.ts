@@ -3,7 +3,7 @@
  * src/operator/cluster/DESIGN.md#rolling-changes.
  */
 
-import type { Problem } from "../../../types/index.ts";
+import { isMixed, type Problem } from "../../../types/index.ts";
 import {
   annotationTemplate,
   buildStatefulSet,
@@ -11,9 +11,11 @@ import {
   type SetRecord,
 } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
+import { lacksPlace } from "../../observe/workloads/memory.ts";
 import {
   deleteStep,
   type Facts,
+  hasQuorum,
   isBroken,
   isHealthy,
   isRemoved,
@@ -81,11 +83,19 @@ function restartPod(m: ObservedMember): Plan | undefined {
   return stepPlan(deleteStep("Pod", podName(m.name), m.pod.uid), "Updating", message);
 }
 
+/** The only voter, if it lacks a place. No other member is of use until it is back. */
+export function lockedOutVoter(f: Facts): ObservedMember | undefined {
+  const [only, second] = f.status.members?.filter((m) => m.id !== undefined && !m.learner) ?? [];
+  if (second !== undefined || hasQuorum(f) || isMixed(f.cluster)) return undefined;
+  return f.members.find((m) => m.name === only?.name && lacksPlace(m));
+}
+
 /**
  * Creates the StatefulSet of a member that has a join order but no StatefulSet. This starts new
  * members, and repairs after an operator crash, a manual deletion or an adoption.
  */
 export function missingSets(f: Facts): Plan | undefined {
+  if (lockedOutVoter(f) !== undefined) return undefined;
   for (const m of f.members) {
     if (m.statefulSet !== undefined || m.volume?.joinOrder === undefined) continue;
     if (isRemoved(f, m) || f.status.removing === m.name) continue;
