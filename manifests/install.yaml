@@ -1685,6 +1685,7 @@ spec:
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Progressing")].reason'}
         - {name: Degraded, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Degraded")].reason'}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Problem, type: string, jsonPath: '.status.problems[0].reason'}
         - {name: Quota%, type: integer, priority: 1, jsonPath: .status.quota.usedPercent}
       schema:
         openAPIV3Schema:
@@ -3609,6 +3610,16 @@ spec:
                     totalEntries: {type: integer, format: int64}
                     remainingSeconds: {type: integer, format: int64, description: "An estimate for this step, from its rate so far."}
                 waitingSince: {type: string, format: date-time, description: "When the operator's present work last advanced. Absent while it has none."}
+                problems:
+                  description: All that is wrong with the cluster, the worst first.
+                  type: array
+                  items:
+                    type: object
+                    required: [reason, severity, message]
+                    properties:
+                      reason: {type: string}
+                      severity: {type: string, description: "Critical, Error or Warning. Only a Warning leaves the cluster Ready."}
+                      message: {type: string}
                 incident:
                   description: Describes a lost quorum. Cleared when the cluster has a quorum again.
                   type: object
