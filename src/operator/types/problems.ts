@@ -9,18 +9,18 @@ type ListedReason =
   | Reason<"cluster", "Concentrated">;
 
 /** Without a severity, a problem has that of its reason. */
-export interface Finding extends Problem<ListedReason> {
+export interface FoundProblem extends Problem<ListedReason> {
   readonly severity?: Severity;
 }
 
-export type ClusterProblem = Required<Finding>;
+export type ClusterProblem = Required<FoundProblem>;
 
 /** A stored problem may have a reason of another release. */
-const rowOf = ({ reason }: Finding): ReasonRow =>
+const rowOf = ({ reason }: FoundProblem): ReasonRow =>
   Object.hasOwn(reasons.cluster, reason) ? reasons.cluster[reason] : { on: ["Degraded"] };
 
 /** The condition that shows this problem, unless it shows another. */
-export function conditionFor(problem: Finding): string {
+export function conditionFor(problem: FoundProblem): string {
   const { on } = rowOf(problem);
   return on.includes("Degraded") ? "Degraded" : on.join();
 }
@@ -31,7 +31,7 @@ export const isDegrading = (it: ClusterProblem): it is ClusterProblem & Problem 
 export const endsReady = ({ severity }: ClusterProblem): boolean => severity !== "Warning";
 
 /** The worst first, and otherwise in the given order. Each reason is listed once, which bounds the list. */
-export function ranked(findings: readonly (Finding | undefined)[]): ClusterProblem[] {
+export function ranked(findings: readonly (FoundProblem | undefined)[]): ClusterProblem[] {
   return findings
     .flatMap((it) => it ?? [])
     .map((it) => {

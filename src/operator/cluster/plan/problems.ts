@@ -4,7 +4,7 @@ import {
   type ClusterProblem,
   conditionOf,
   endsReady,
-  type Finding,
+  type FoundProblem,
   hasReason,
   isDegrading,
   isHibernatedOrWaking,
@@ -45,10 +45,10 @@ import { heldTemplate } from "./update/rollout.ts";
 import { windowProblem } from "./update/update-gate.ts";
 
 /** A check reads the plan only to leave out what the present work is about to mend. */
-type Check = (f: Facts, plan: Plan) => Finding | undefined;
+type Check = (f: Facts, plan: Plan) => FoundProblem | undefined;
 
 /** For a reason that stops the plan in other cases, and only warns in this one. */
-const asWarning = (found: Finding | undefined): Finding | undefined =>
+const asWarning = (found: FoundProblem | undefined): FoundProblem | undefined =>
   found && { ...found, severity: "Warning" };
 
 /** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
@@ -80,7 +80,8 @@ const otherChecks: readonly Check[] = [
 /** Adds the list to the stages' plan. Its `problem` becomes the one that condition Degraded shows. */
 export function withProblems(f: Facts, decided: Plan): Plan {
   const { problem: ofStage, ...plan } = decided;
-  const run = (checks: readonly Check[]): Finding[] => checks.flatMap((it) => it(f, plan) ?? []);
+  const run = (checks: readonly Check[]): FoundProblem[] =>
+    checks.flatMap((it) => it(f, plan) ?? []);
   const isServing = f.observed.live !== undefined && f.status.clusterID !== undefined;
   const ofMembers = f.observed.live === undefined ? [] : diagnoses(f, ofStage);
   const isExplained = ofMembers.length > 0 && hasReason(ofStage, "MemberUnhealthy", "MemberStuck");
@@ -106,7 +107,7 @@ export function withProblems(f: Facts, decided: Plan): Plan {
 }
 
 /** The cause comes first, because the message may end with a command to copy. */
-function withCause({ reason, message }: Problem, cause: Finding | undefined): Problem {
+function withCause({ reason, message }: Problem, cause: FoundProblem | undefined): Problem {
   const isOther = cause !== undefined && cause.reason !== reason;
   return { reason, message: isOther ? `${cause.message}; ${message}` : message };
 }
@@ -127,7 +128,7 @@ function lacksQuorum(f: Facts, plan: Plan): boolean {
 }
 
 /** What says more about a member than "not healthy". */
-function diagnoses(f: Facts, ofStage: Problem | undefined): Finding[] {
+function diagnoses(f: Facts, ofStage: Problem | undefined): FoundProblem[] {
   const sick = hasReason(ofStage, "MemberStuck") ? undefined : sickProblem(f);
   const allServe = f.members.every(isHealthy) && f.voterCount >= f.cluster.spec.replicas;
   const held = f.cluster.spec.paused === true ? "spec.paused holds every repair: " : "";
@@ -178,12 +179,12 @@ function growthProblem(f: Facts): Problem | undefined {
 }
 
 /** Above the quota puts fail already. Only the first of them raises the alarm. */
-function quotaFinding(f: Facts): Finding | undefined {
+function quotaFinding(f: Facts): FoundProblem | undefined {
   const found = quotaProblem(f);
   return found && isOverQuota(f) ? { ...found, severity: "Critical" } : found;
 }
 
-function accessFinding(f: Facts): Finding | undefined {
+function accessFinding(f: Facts): FoundProblem | undefined {
   const found = accessProblem(f);
   return hasReason(found, "UserSecretInvalid") ? asWarning(found) : found;
 }
