@@ -43,18 +43,18 @@ export class KubeCache implements KubeReader {
     return found as T;
   }
 
-  /** Supports the label selectors `key` and `key=value`. The list has no resourceVersion. */
+  /**
+   * Supports the label selectors `key` and `key=value`. The list has no resourceVersion.
+   * A field selector goes to the API server, so it finds unlabelled objects too.
+   */
   async list<T extends KubeObject>(
     resource: Resource,
     options: ListOptions = {},
   ): Promise<KubeList<T>> {
     const { namespace, labelSelector, fieldSelector } = options;
     const informer = this.#find(resource, namespace);
-    if (!informer?.isWatching) return this.#api.list(resource, options);
-    assert(
-      namespace !== undefined && fieldSelector === undefined,
-      "a list by namespace and labels",
-    );
+    if (!informer?.isWatching || fieldSelector) return this.#api.list(resource, options);
+    assert(namespace !== undefined, "a list by namespace");
     const terms = labelSelector?.split(",").map((term) => term.split("=")) ?? [];
     const matches = ({ metadata: { labels = {} } }: KubeObject): boolean =>
       terms.every(([key = "", value]) =>

@@ -41,12 +41,12 @@ export class Site implements AsyncDisposable {
   #stop: (() => Promise<unknown>) | undefined;
 
   /** Stops the operator that runs, and starts another one. */
-  async start(): Promise<void> {
+  async start(...more: string[]): Promise<void> {
     await this.#stop?.();
     const stop = new AbortController();
     const { requests } = this.api;
     const auth: Partial<AuthAdmin> = { page: async () => undefined };
-    const ended = new Operator(parseOptions(flags, {}), {
+    const ended = new Operator(parseOptions([...flags, ...more], {}), {
       ...{ api: this.api.client(), etcd: this.etcd, auth: auth as AuthAdmin, clock: this.clock },
       random: createRandom(),
       logger: createLogger({ level: "warn", write: (line) => this.#warnings.push(line) }),

@@ -158,3 +158,17 @@ test("a new operator turns to an incident first, and a change overtakes the rout
   await site.run(1);
   assert.ok(place("o") >= 0 && place("o") < place("i"), `place ${place("o")}`);
 });
+
+test("a confined import that waits finds the user's pod, which no watch reports", async (t) => {
+  await using site = new Site();
+  await site.start("--untrusted-namespaces");
+  const endpoints = ["http://127.0.9.1:9"];
+  site.create("a", { ...plain, bootstrap: { import: { mode: "Snapshot", endpoints } } });
+  await site.runUntil("the refusal", () => site.reason("a", "Degraded") === "ImportRefused");
+  await site.run(60);
+  const { mock } = t.mock.method(site.etcd, "status");
+  const status = { phase: "Running", podIP: "127.0.9.1" };
+  site.api.put(resources.pods, { metadata: { name: "old-0" }, status });
+  await site.run(15);
+  assert.equal(mock.calls[0]?.arguments[0], endpoints[0]);
+});

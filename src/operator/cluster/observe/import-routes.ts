@@ -31,10 +31,11 @@ export async function importRoutes(
 async function podsAt(
   host: string,
   { metadata: { namespace }, status }: EtcdCluster,
-  { api, signal }: ObserveContext,
+  { reader, signal }: ObserveContext,
 ): Promise<readonly Pod[]> {
+  // A check's `api` may remember an answer, and an address soon belongs to another pod.
   const list = async (fieldSelector: string): Promise<readonly Pod[]> =>
-    (await api.list<Pod>(resources.pods, { namespace, fieldSelector, signal })).items;
+    (await reader.list<Pod>(resources.pods, { namespace, fieldSelector, signal })).items;
   if (isIP(host)) return list(`status.podIP=${host}`);
   const [name, service, ...rest] = host.replace(/\.$/, "").split(".");
   const domain = status?.clusterDomain ?? clusterDomainDefault;
