@@ -129,7 +129,8 @@ test("without the right to Deployments, backups go on", { skip }, async () => {
   await aCluster();
   const spec = { continuous: {}, immediate: true };
   await api.create(resources.etcdBackupSchedules, makeSchedule("denied", spec));
-  await scheduleWith("denied", "BackupReady True UpToDate");
+  const { status } = await scheduleWith("denied", "BackupReady False ArchiverRefused");
+  assert.equal(status?.lastVerifiedBackup, "denied-immediate");
   await scheduleWith("denied", "Archiving False ArchiverRefused");
   await denial[Symbol.asyncDispose]();
   await archiverWith("denied", "the Deployment", (it) => it.spec?.replicas === 1);
