@@ -900,6 +900,13 @@ spec:
                   properties:
                     uri: {type: string}
                     sizeBytes: {type: integer, format: int64}
+                    sizes:
+                      description: A restore is sized by these.
+                      type: object
+                      properties:
+                        snapshotBytes: {type: integer, format: int64, description: "The uncompressed snapshot."}
+                        liveBytes: {type: integer, format: int64, description: "The least that the data takes of a quota."}
+                        quotaBytes: {type: integer, format: int64, description: "The quota of the cluster that was backed up."}
                     checksum: {type: string}
                     revision: {type: integer, format: int64}
                     compactRevision: {type: integer, format: int64}
