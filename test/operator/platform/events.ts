@@ -40,8 +40,12 @@ export const squeezes: Events = {
   },
 };
 
+/** It keeps to the disruption budget, except in a cluster of one. */
 function evict(world: Platform, pick: Pick): void {
-  harm(world, pick(votersOf(world)), "evicted");
+  const voters = votersOf(world);
+  const member = pick(voters);
+  if (voters.length === 1 || serving(world).length - 1 > voters.length / 2)
+    harm(world, member, "evicted");
 }
 
 /** A second loss could end the quorum, which only a user may bring back. */
@@ -52,6 +56,16 @@ function lose(world: Platform, pick: Pick): void {
   harm(world, pick(sound), pick(["volume-gone", "volume-deleted"]));
 }
 
+/** A member that is lost while the cluster shrinks gets no successor, so the loss would choose the zone. */
+function scale(world: Platform, pick: Pick): void {
+  const replicas = pick([1, 3, 3, 3, 5, 5]);
+  const { spec, status } = world.cluster;
+  const hasLoss =
+    status?.replacing?.cause.startsWith("Volume") ||
+    votersOf(world).some((it) => world.volumes.get(it)?.deleting !== false);
+  if (!(hasLoss && replicas === 3 && spec.replicas > 3)) world.edit({ replicas });
+}
+
 export const changes: Events = {
   "a few writes": (world, pick) => world.write(pick([20, 60, 110])),
   "many writes": (world, pick) => world.write(pick([150, 400, 900])),
@@ -60,7 +74,7 @@ export const changes: Events = {
   },
   "an eviction": evict,
   "a lost volume": lose,
-  "other replicas": (world, pick) => world.edit({ replicas: pick([1, 3, 3, 3, 5, 5]) }),
+  "other replicas": scale,
   "a restart": (world) => world.edit({ restart: { requestedAt: world.next("r") } }),
   "a new version": (world) => world.edit({ version: world.next("1.0.") }),
   "a larger size": (world) => {

@@ -43,7 +43,9 @@ export function waits(world: Platform): [kind: string, causes: string[]][] {
     .filter((it) => !it.deleting && quantityBytes(it.capacity ?? it.size) < wantedBytes);
   const ofServing = world.hasQuorum() && {
     kubelet: pods.flatMap((it) =>
-      it.memory?.pending ? [it.memory.pending, "ResourceQuota", "exceeded quota"] : [],
+      it.memory?.pending && !world.cluster.spec.resources
+        ? [it.memory.pending, "ResourceQuota", "exceeded quota"]
+        : [],
     ),
     driver: small.map((it) => it.expansion?.message ?? it.claim),
     alarm: world.reported.map(() => "NOSPACE"),

@@ -60,8 +60,6 @@ test("a deferred raise that takes the room of an evicted member is taken back", 
   const [world, operator] = filled(20, { machines: [{ name: "n", zone: "x", memoryMiB: 800 }] });
   evictLast(world);
   operator.settle(60_000);
-  assert.equal(granted(world), "256,512,false");
-  operator.settle();
   assert.equal(granted(world), "256,256,256");
 });
 

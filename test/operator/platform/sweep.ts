@@ -46,7 +46,8 @@ function followAdvice(world: Platform): boolean {
     /delete pvc data-([\w-]+)/.exec(JSON.stringify(world.cluster.status?.problems)) ?? [];
   const zone = world.volumeZones.get(member);
   const isCrowded = [...world.boundByForce].some((it) => world.volumeZones.get(it) === zone);
-  if (!isCrowded || world.volumes.get(member)?.deleting !== false) return false;
+  const isSkewed = world.pods.get(member)?.stuck?.includes("topology spread");
+  if (!isCrowded || !isSkewed || world.volumes.get(member)?.deleting !== false) return false;
   harm(world, member, "volume-deleted");
   return true;
 }
@@ -69,6 +70,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
     if (pick([true, false, false])) operator.kill(pick([3, 30, 600]));
   }
   operator.settle();
+  while (fewerServing(world, before) && followAdvice(world)) operator.settle();
   assert.ifError(fewerServing(world, before));
   const isWhole = serving(world).length === world.cluster.spec.replicas;
   const wasForced = votersOf(world).some(

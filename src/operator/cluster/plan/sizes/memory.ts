@@ -67,13 +67,9 @@ function resize(
   return stepPlan(step, reason, `${verb} the memory request of ${name} to ${requestMiB}Mi`);
 }
 
-/** The scheduler's lack of memory, or this refusal of admission. Undefined while its pod may still wait for a node. */
+/** The scheduler's lack of memory, or this refusal of admission. */
 function shortage(f: Facts, m: ObservedMember, refusal: RegExp): string | undefined {
-  if (m.pod !== undefined) {
-    const canWait = f.members.includes(m) && (hasQuorum(f) || isBriefSilence(f));
-    const waits = canWait && msSince(f, m.pod.createdAt) < autoscalerMs;
-    return waits || m.pod.deleting ? undefined : m.pod.memory?.unplaced;
-  }
+  if (m.pod !== undefined) return m.pod.deleting ? undefined : m.pod.memory?.unplaced;
   const trouble = f.observed.podTrouble;
   if (!getsNoPod(f, m) || trouble?.reason !== "PodRefused") return undefined;
   return refusal.test(trouble.message) ? trouble.message : undefined;
@@ -88,6 +84,10 @@ function takeBack(f: Facts): Plan | undefined {
 }
 
 function startWithLess(f: Facts, m: ObservedMember, cause: string): Plan | undefined {
+  // A cluster that shrinks would remove the waiting member, whatever its zone.
+  const canWait =
+    f.members.includes(m) && f.voterCount <= f.places && (hasQuorum(f) || isBriefSilence(f));
+  if (canWait && msSince(f, m.pod?.createdAt) < autoscalerMs) return undefined;
   const leastMiB = leastRequestMiB(f.observed);
   const requestMiB = (m.pod ? m.pod.memory?.templateMiB : m.statefulSet?.memoryMiB) ?? 0;
   if (requestMiB <= leastMiB) return undefined;
@@ -120,7 +120,9 @@ export function lowerMemory(f: Facts): Plan | undefined {
 /** A joining member that has waited for room takes that of the only voter, if the voter's pod is evicted. */
 export function yieldToVoter(f: Facts): Plan | undefined {
   const voter = lockedOutVoter(f);
-  if (voter === undefined || shortage(f, voter, /exceeded quota/) === undefined) return undefined;
+  if (!voter?.volume) return undefined;
+  if (!voter.pod?.stuck?.startsWith("Unschedulable") && !shortage(f, voter, /exceeded quota/))
+    return undefined;
   const { name, statefulSet } = started(f).find((m) => m !== voter) ?? {};
   if (name === undefined || statefulSet === undefined) return undefined;
   const step = deleteStep("StatefulSet", name, statefulSet.uid);

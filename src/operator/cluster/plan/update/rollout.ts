@@ -1,7 +1,7 @@
 /** Tracks a rolling change: its progress, its failure, and which members it may restart. */
 
 import type { FailedTemplate, Problem } from "../../../types/index.ts";
-import { graceSeconds, graceSecondsDefault, quorum } from "../../objects/index.ts";
+import { firstMemoryMiB, graceSeconds, graceSecondsDefault, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { cannotAsk } from "../access.ts";
 import { type Facts, isHealthy, isRemoved } from "../facts.ts";
@@ -48,6 +48,8 @@ export const getsNoPod = (f: Facts, m: ObservedMember): boolean =>
 
 function doesNotStart(f: Facts, m: ObservedMember): boolean {
   if (!isDownWithTemplate(f, m) || m.pod?.deleting === true) return false;
+  // A raised request is no part of the spec, and will be lowered.
+  if (m.pod?.memory?.unplaced && m.pod.memory.templateMiB > firstMemoryMiB) return false;
   return m.pod?.stuck !== undefined || (m.probe === undefined && !cannotAsk(f) && isOverdue(f, m));
 }
 
@@ -91,7 +93,7 @@ export function heldTemplate(f: Facts): Problem<"TemplateFailed"> | undefined {
   const voters = f.voterCount || (f.status.members ?? []).filter((m) => !m.learner).length;
   const advice = voters <= 2 ? failedTemplateAdvice(f) : undefined;
   if (advice === undefined) return undefined;
-  const message = `${advice}; no other member restarts for it, since another failure would stop all writes`;
+  const message = `${advice}; no other member restarts for it, since another failure would stop all writes. If the cause has passed, any change of spec.pod.annotations tries again`;
   return { reason: "TemplateFailed", message };
 }
 
@@ -117,7 +119,8 @@ export function surplus(f: Facts): ObservedMember[] {
       !setStale(f, m),
       zoneOf(m) !== undefined,
       isInPreferredZone(f, m),
-      m === f.leader,
+      // A leader hands over before it restarts, and that must not change who stays.
+      m === f.leader && !podStale(m),
       m.name === f.status.seed,
     ].reduce<number>((sum, digit) => rest.length * sum + Number(digit), 0);
   const leaving: ObservedMember[] = [];

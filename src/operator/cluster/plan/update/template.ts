@@ -11,7 +11,6 @@ import {
   type SetRecord,
 } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { lacksPlace } from "../../observe/workloads/memory.ts";
 import {
   deleteStep,
   type Facts,
@@ -83,11 +82,13 @@ function restartPod(m: ObservedMember): Plan | undefined {
   return stepPlan(deleteStep("Pod", podName(m.name), m.pod.uid), "Updating", message);
 }
 
-/** The only voter, if it lacks a place. No other member is of use until it is back. */
+/** The only voter, if it has no pod on a node. No other member is of use until it is back. */
 export function lockedOutVoter(f: Facts): ObservedMember | undefined {
   const [only, second] = f.status.members?.filter((m) => m.id !== undefined && !m.learner) ?? [];
   if (second !== undefined || hasQuorum(f) || isMixed(f.cluster)) return undefined;
-  return f.members.find((m) => m.name === only?.name && lacksPlace(m));
+  return f.members.find(
+    (m) => m.name === only?.name && m.statefulSet && !m.pod?.node && !m.pod?.running,
+  );
 }
 
 /**
