@@ -1,6 +1,7 @@
 /** A namespace's ResourceQuota and LimitRange for memory, with the API server's messages. */
 
-import { digestRoom, type Room } from "../../../src/operator/cluster/observe/workloads/room.ts";
+import type { Room } from "../../../src/operator/cluster/observe/types.ts";
+import { digestRoom } from "../../../src/operator/cluster/observe/workloads/room.ts";
 
 export interface Memory {
   readonly requests: number;

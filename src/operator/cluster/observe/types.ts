@@ -27,7 +27,6 @@ import type { Resolution } from "./recovery/source.ts";
 import type { ObservedStandby } from "./recovery/standby.ts";
 import type { ObservedTls } from "./secrets.ts";
 import type { ObservedServices } from "./services.ts";
-import type { Room } from "./workloads/room.ts";
 
 export interface ObservedVolume {
   /** Name of the PersistentVolumeClaim. */
@@ -99,6 +98,15 @@ export interface PodMemory {
   readonly pending?: string | undefined;
   /** The scheduler's message, if it finds no node and names memory as a cause. */
   readonly unplaced?: string | undefined;
+}
+
+/** The memory that the namespace leaves. A figure is infinite if nothing bounds it. A quota that was lowered can leave less than 0. */
+export interface Room {
+  readonly freeRequestsMiB: number;
+  readonly freeLimitsMiB: number;
+  /** These two hold for each pod. */
+  readonly limitMaxMiB: number;
+  readonly limitPerRequestMax: number;
 }
 
 /** What the API server says to another request for a running pod. */

@@ -10,6 +10,7 @@ import {
   wantedQuotaBytes,
 } from "../../objects/index.ts";
 import type { ObserveContext } from "../context.ts";
+import type { Room } from "../types.ts";
 import { lacksPlace, neededMemoryMiB, requestsLess, type Sized } from "./memory.ts";
 
 type Amounts = Readonly<Record<string, string>>;
@@ -26,15 +27,6 @@ interface LimitRange {
       readonly maxLimitRequestRatio?: Amounts;
     }[];
   };
-}
-
-/** Each figure is infinite if nothing bounds it. A quota that was lowered can leave less than 0. */
-export interface Room {
-  readonly freeRequestsMiB: number;
-  readonly freeLimitsMiB: number;
-  /** These two hold for each pod. */
-  readonly limitMaxMiB: number;
-  readonly limitPerRequestMax: number;
 }
 
 const mib = (quantity = ""): number => quantityBytes(quantity) / 2 ** 20;
