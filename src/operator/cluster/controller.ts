@@ -33,7 +33,7 @@ import {
   resources,
 } from "../types/index.ts";
 import { act, withLatch } from "./act/act.ts";
-import { droppedFields, neededLatches, outdatedMessage } from "./definition.ts";
+import { droppedFields, isStoredAs, neededLatches, outdatedMessage } from "./definition.ts";
 import { isFinalBackupCurrent, reconcileFinalBackup } from "./final-backup.ts";
 import { LastAnswers } from "./last-answers.ts";
 import { labelCluster, labelDetached, labelLastBackupOf } from "./objects/index.ts";
@@ -175,15 +175,15 @@ export class ClusterController implements KindController<EtcdCluster> {
     const isStored = (freshFigures: boolean, ignored: object = {}): boolean => {
       const input = { plan: decided, now: planContext.now, freshFigures };
       const status = buildStatus(observation.observed, planContext, input);
-      return isDeepStrictEqual({ ...status, ...ignored }, { ...cluster.status, ...ignored });
+      return isStoredAs({ ...status, ...ignored }, { ...cluster.status, ...ignored }, freshFigures);
     };
     // Time alone changes the conditions of such a wait, and does so for many clusters at once.
     const isDormant = !isPolled(observation) && !wait.isRecent;
     if (!isStored(this.#areFiguresDue(memory))) {
-      if (!isStored(false, isDormant ? { conditions: [] } : {})) return undefined;
+      if (!isStored(false, isDormant ? { conditions: [], problems: [] } : {})) return undefined;
       if (!(await this.#isUnchanged(cluster, signal))) return undefined;
       await this.#writeStatus(observation, planContext, decided, signal);
-    } else metrics.cluster.show(cluster, cluster.status ?? {});
+    } else metrics.cluster.show(cluster, { ...cluster.status, problems: decided.problems ?? [] });
     this.#reportPlan(cluster, decided, logger);
     metrics.cluster.showDefinition(cluster, false);
     metrics.reconciles.inc({ result: decided.problem ? "stop" : "wait" });
@@ -410,7 +410,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const built = buildStatus(observation.observed, planContext, input);
     const status = latch === undefined ? built : withLatch(built, latch.set);
     this.#options.metrics.cluster.show(cluster, status);
-    if (isDeepStrictEqual(status, cluster.status)) return cluster;
+    if (isStoredAs(status, cluster.status, freshFigures)) return cluster;
     const written = await api.replaceStatus(resources.etcdClusters, { ...cluster, status }, signal);
     if (freshFigures) memory.figuresAtMs = clock.nowMs();
     const compacted = written.status?.quota?.compactedRevision;

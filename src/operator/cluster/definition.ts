@@ -3,8 +3,16 @@
  * src/operator/cluster/DESIGN.md#older-definitions.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { type KubeApi, KubeError } from "../runtime/index.ts";
-import { apiVersion, definitionName, type EtcdCluster, kind, resources } from "../types/index.ts";
+import {
+  apiVersion,
+  definitionName,
+  type EtcdCluster,
+  type EtcdClusterStatus,
+  kind,
+  resources,
+} from "../types/index.ts";
 import { withLatch } from "./act/act.ts";
 import { settingsDigest } from "./objects/index.ts";
 import type { Observed } from "./observe/index.ts";
@@ -45,6 +53,16 @@ function losesServices({
 }: Observed): boolean {
   if ((spec.clientService ?? spec.memberServices) !== undefined) return false;
   return memberServices.length > 0 || settingsDigest(clientService) !== undefined;
+}
+
+/** An older definition drops status.problems, so a missing list alone causes a write only with the figures. */
+export function isStoredAs(
+  built: EtcdClusterStatus,
+  stored: EtcdClusterStatus | undefined,
+  freshFigures = false,
+): boolean {
+  const { problems: _, ...unlisted } = built;
+  return isDeepStrictEqual(stored?.problems || freshFigures ? built : unlisted, stored);
 }
 
 export const outdatedMessage = (detail: string): string =>

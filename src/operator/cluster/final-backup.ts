@@ -11,6 +11,7 @@ import type { ControllerOptions } from "../reconcile.ts";
 import { actSignal, KubeError, mayAct, type ReconcileResult, timeText } from "../runtime/index.ts";
 import { type EtcdCluster, importFinalizer, resources } from "../types/index.ts";
 import { setFinalizer } from "./act/act.ts";
+import { isStoredAs } from "./definition.ts";
 import { finalBackupFinalizer } from "./objects/index.ts";
 import { observeFinalBackup } from "./observe/final-backup.ts";
 import {
@@ -66,7 +67,7 @@ export async function reconcileFinalBackup(
     if (reason === "FinalBackupSkipped") logger.warn("no final backup", { detail: note });
   }
   const { status = cluster.status } = plan;
-  const isChanged = status !== undefined && !isDeepStrictEqual(status, cluster.status);
+  const isChanged = status !== undefined && !isStoredAs(status, cluster.status);
   if (isChanged) {
     await o.api.replaceStatus(resources.etcdClusters, { ...cluster, status }, signal);
     o.metrics.cluster.show(cluster, status);

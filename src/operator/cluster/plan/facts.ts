@@ -5,6 +5,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   isMixed,
+  type MemberStatus,
   progressSuffix,
   type WorkProgress,
 } from "../../types/index.ts";
@@ -131,12 +132,18 @@ export const isBriefSilence = (f: Facts): boolean =>
   f.status.transition?.phase !== "Switching";
 
 /** Whether a restart or an election can no longer explain why the member is unhealthy. */
-export function staysDown(f: Facts, { name, pod }: ObservedMember): boolean {
+export function staysDown(f: Facts, m: ObservedMember): boolean {
+  const { pod } = m;
   if (pod?.stuck !== undefined && pod.exit === undefined) return true;
   if (pod?.young === true && pod.stuck === undefined) return false;
-  const last = f.status.members?.find((m) => m.name === name);
-  return last?.healthy === false && msSince(f, last.unhealthySince) >= restartMsMax;
+  const last = f.status.members?.find(({ name }) => name === m.name);
+  if (last?.healthy !== false || isJustPromoted(m, last)) return false;
+  return msSince(f, last.unhealthySince) >= restartMsMax;
 }
+
+/** A learner is never ready, so its time as one does not count against the voter. */
+export const isJustPromoted = (m: ObservedMember, last: MemberStatus | undefined): boolean =>
+  last?.learner === true && m.peer?.learner === false;
 
 /** Whether the member is neither in the live list nor joining. Clean-up deletes its objects. */
 export const isRemoved = (f: Facts, m: ObservedMember): boolean =>

@@ -12,6 +12,7 @@ import {
   type Problem,
   ranked,
 } from "../../types/index.ts";
+import type { ObservedMember } from "../observe/types.ts";
 import { accessProblem } from "./access.ts";
 import { availability } from "./availability.ts";
 import {
@@ -26,14 +27,16 @@ import {
 } from "./facts.ts";
 import { superseded } from "./handover/demotion.ts";
 import { handoverProblem } from "./handover/report.ts";
+import { lossOf } from "./loss.ts";
 import { behindProblem } from "./members/behind.ts";
-import { sizeProblem } from "./members/other-storage.ts";
+import { misfits, sizeProblem } from "./members/other-storage.ts";
 import { lossProblem } from "./members/replace.ts";
-import { sickProblem } from "./members/sick.ts";
+import { sicknessOf, sickProblem } from "./members/sick.ts";
 import { concentration } from "./members/zones.ts";
 import { noProgress } from "./no-progress.ts";
 import { pendingPod, podTrouble } from "./pod-waits.ts";
 import { isOverQuota, quotaProblem } from "./quota.ts";
+import { isUnderWay } from "./recovery/phases.ts";
 import { quorumProblem } from "./recovery/recovery.ts";
 import { serviceProblem } from "./services.ts";
 import { memoryProblem } from "./sizes/memory.ts";
@@ -83,15 +86,16 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const run = (checks: readonly Check[]): FoundProblem[] =>
     checks.flatMap((it) => it(f, plan) ?? []);
   const isServing = f.observed.live !== undefined && f.status.clusterID !== undefined;
-  const ofMembers = f.observed.live === undefined ? [] : diagnoses(f, ofStage);
-  const isExplained = ofMembers.length > 0 && hasReason(ofStage, "MemberUnhealthy", "MemberStuck");
+  const ofMembers = f.observed.live === undefined ? [] : diagnoses(f);
+  const isExplained = ofMembers.some((it) => explains(it, ofStage));
   const obstacle = isExplained ? undefined : ofStage;
   const causes = run(causeChecks);
   const found = ranked([
     obstacle,
     lacksQuorum(f, plan) ? quorumProblem(f) : undefined,
     ...ofMembers,
-    isServing && ofMembers.length === 0 ? unhealthyProblem(f) : undefined,
+    hasReason(ofStage, "MemberStuck") ? ofStage : undefined,
+    isServing ? unhealthyProblem(f) : undefined,
     ...causes,
     ...(isServing ? run(servingChecks) : []),
     ...run(otherChecks),
@@ -112,9 +116,17 @@ function withCause({ reason, message }: Problem, cause: FoundProblem | undefined
   return { reason, message: isOther ? `${cause.message}; ${message}` : message };
 }
 
+/** An older operator or definition has stored no list, so Degraded stands in. */
+function lastProblems({ cluster, status }: Facts): readonly ClusterProblem[] {
+  const { reason = "AsExpected", message = "" } = conditionOf(cluster, "Degraded") ?? {};
+  const shown = reason === "AsExpected" ? undefined : { reason, message };
+  const wasReady = conditionOf(cluster, "Ready")?.status === "True";
+  return status.problems ?? ranked([wasReady ? asWarning(shown) : shown]);
+}
+
 /** An election hides every fact, and a restart those of its member. Their problems stay until they can be judged again. */
 function undecided(f: Facts, plan: Plan, isUnexplained: boolean): ClusterProblem[] {
-  const last = (f.status.problems ?? []).filter((it) => !hasReason(it, "QuorumLost", "NoProgress"));
+  const last = lastProblems(f).filter((it) => !hasReason(it, "QuorumLost", "NoProgress"));
   if (isBriefSilence(f)) return last;
   const isRestarting = plan.reason === "WaitingForMembers" && !f.voters.every(isHealthy);
   return isRestarting && isUnexplained ? last.filter(endsReady) : [];
@@ -127,12 +139,16 @@ function lacksQuorum(f: Facts, plan: Plan): boolean {
   return !plan.busy && availability(f, f.status.bootstrapped === true).reason === "QuorumLost";
 }
 
+/** Whether Degraded shows this diagnosis in place of the stage's problem. */
+const explains = (diagnosis: FoundProblem, ofStage: Problem | undefined): boolean =>
+  hasReason(ofStage, "MemberUnhealthy") ||
+  (hasReason(ofStage, "MemberStuck") && diagnosis.reason !== "MemberSick");
+
 /** What says more about a member than "not healthy". */
-function diagnoses(f: Facts, ofStage: Problem | undefined): FoundProblem[] {
-  const sick = hasReason(ofStage, "MemberStuck") ? undefined : sickProblem(f);
+function diagnoses(f: Facts): FoundProblem[] {
   const allServe = f.members.every(isHealthy) && f.voterCount >= f.cluster.spec.replicas;
   const held = f.cluster.spec.paused === true ? "spec.paused holds every repair: " : "";
-  const toRepair = [lossProblem(f), sick]
+  const toRepair = [lossProblem(f), sickProblem(f)]
     .map((it) => it && { ...it, message: held + it.message })
     .map((it) => (allServe && hasReason(it, "MemberLost", "MemberSick") ? asWarning(it) : it));
   return [corruptProblem(f), ...toRepair].flatMap((it) => it ?? []);
@@ -145,10 +161,18 @@ export function corruptProblem(f: Facts): Stop | undefined {
   return { reason: "Alarm", message };
 }
 
+/** Another problem says why this member is not healthy. */
+const isDiagnosed = (f: Facts, m: ObservedMember): boolean =>
+  hasCorruptAlarm(f) ||
+  m.pod?.stuck?.startsWith("Unschedulable") ||
+  (lossOf(f.cluster, m) ?? sicknessOf(f, m)) !== undefined ||
+  (m.pod?.unreachable !== undefined && hasReason(lossProblem(f), "NodeUnreachable"));
+
 function unhealthyProblem(f: Facts): Problem | undefined {
   const unhealthy = f.voters.filter((m) => !isHealthy(m));
   // No restart mends a full volume.
-  const lasts = unhealthy.some((m) => staysDown(f, m)) || fullVolumes(f) !== undefined;
+  const lasts =
+    unhealthy.some((m) => staysDown(f, m) && !isDiagnosed(f, m)) || fullVolumes(f) !== undefined;
   if (!lasts || unhealthy.length === 0 || isHibernatedOrWaking(f.cluster)) return undefined;
   const list = unhealthy.map((m) => m.name).join(", ");
   const errors = unhealthy.flatMap((m) => (m.probeError ? `; ${m.name}${silence(m)}` : []));
@@ -173,8 +197,11 @@ function strangerProblem(f: Facts): Problem | undefined {
   return { reason: "UnknownMember", message };
 }
 
+/** A volume that is being replaced need not grow. A restore would even take StepFailed for a refusal of its Job. */
 function growthProblem(f: Facts): Problem | undefined {
-  const message = growthRefusal(f);
+  if (f.status.transition !== undefined && isUnderWay(f.status.transition)) return undefined;
+  const leaving = misfits(f);
+  const message = growthRefusal({ ...f, members: f.members.filter((m) => !leaving.includes(m)) });
   return message === undefined ? undefined : { reason: "StepFailed", message };
 }
 

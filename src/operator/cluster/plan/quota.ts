@@ -20,7 +20,10 @@ export const usedBytes = (f: Facts): number =>
     ),
   );
 
-export const isOverQuota = (f: Facts): boolean => usedBytes(f) >= quotaBytes(f.cluster);
+/** A lower quota refuses nothing while its rolling change is held back. */
+export const isOverQuota = (f: Facts): boolean =>
+  usedBytes(f) >= quotaBytes(f.cluster) &&
+  f.members.some((m) => usedBytes(f) >= (m.statefulSet?.quotaBytes ?? serverQuotaBytes));
 
 /** For status.quota. It keeps its figures unless they are due, leap, or pass the warned share. */
 export function quotaStatus(f: Facts, freshFigures: boolean): QuotaStatus | undefined {

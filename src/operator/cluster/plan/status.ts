@@ -21,7 +21,7 @@ import {
 import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
 import { problemsAndConditions } from "./conditions.ts";
-import { type Facts, gatherFacts, hasQuorum, isHealthy } from "./facts.ts";
+import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "./facts.ts";
 import { handoverStatus } from "./handover/report.ts";
 import { importStatus } from "./import/phases.ts";
 import { behindSince } from "./members/behind.ts";
@@ -184,7 +184,10 @@ function memberStatus(
     // The time of a hibernation must not count towards the deadlines of a starting member.
     ...(healthy || isHibernated(f.cluster)
       ? {}
-      : { unhealthySince: old?.unhealthySince ?? f.context.now }),
+      : {
+          unhealthySince:
+            (isJustPromoted(m, old) ? undefined : old?.unhealthySince) ?? f.context.now,
+        }),
     ...(behind === undefined ? {} : { behindSince: behind }),
     ...(sick === undefined ? {} : { sick }),
     ...(version === undefined ? {} : { version }),

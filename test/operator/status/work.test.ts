@@ -1,0 +1,87 @@
+// Tests that ordinary work causes no problem, and that one member's problem does not hide another's.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { harm, votersOf } from "../losses.ts";
+import { requestNamed } from "../restores.ts";
+import { after, formed, told } from "../retire/rig.ts";
+import { reconcile, run } from "../story.ts";
+import type { World } from "../world.ts";
+
+const listed = ({ cluster }: World): string[] =>
+  (cluster.status?.problems ?? []).map(({ reason }) => reason);
+
+const replacements: Record<string, (world: World) => void> = {
+  "a move to another class": (world) =>
+    world.edit({ storage: { size: "2Gi", storageClassName: "other" } }),
+  "a restore": (world) => {
+    world.restoreResult = 1100;
+    world.request = requestNamed("r");
+    reconcile(world);
+  },
+};
+
+for (const [name, begin] of Object.entries(replacements)) {
+  test(`${name} does not mind that the old volumes cannot grow`, (t) => {
+    const world = formed();
+    for (const volume of world.volumes.values()) volume.capacity = "1Gi";
+    const growthRefusals = new Map([...world.volumes.values()].map((it) => [it.claim, "no"]));
+    const observe = world.observe.bind(world);
+    t.mock.method(world, "observe", () => ({ ...observe(), growthRefusals }));
+    world.edit({ storage: { size: "2Gi" } });
+    run(world);
+    assert.deepEqual(listed(world), ["StepFailed"]);
+    begin(world);
+    for (let i = 0; i < 100; i++) {
+      assert.deepEqual(reconcile(world).plan.problems, []);
+      world.turn();
+    }
+    assert.match(told(world, "Ready"), /^True/);
+  });
+}
+
+test("the time of a learner's copy does not count against the new voter", () => {
+  const world = formed();
+  world.learnerCopy = { step: "Receiving", doneBytes: 1, totalBytes: 9, seconds: 1 };
+  world.edit({ replicas: 5 });
+  after(world, 90);
+  // Its pod becomes ready only at a probe after the promotion.
+  world.behind.set(world.cluster.status?.joining ?? "", 1);
+  world.learnerCopy = undefined;
+  for (let i = 0; i < 5; i++) assert.deepEqual(reconcile(world).plan.problems, []);
+  after(world, 30);
+  assert.deepEqual(listed(world), ["MemberUnhealthy"]);
+});
+
+test("a slow member does not hide one that is down", () => {
+  const world = formed();
+  const [, slow = "", down = ""] = votersOf(world);
+  harm(world, slow, "sick", "DiskSlow");
+  harm(world, down, "ends-with", "1");
+  after(world, 60);
+  assert.deepEqual(listed(world), ["MemberSick", "MemberUnhealthy"]);
+});
+
+test("a member that has to leave and a successor that does not start are both listed", () => {
+  for (const [how, reasons] of [
+    ["volume-deleted", ["MemberLost", "MemberStuck"]],
+    ["sick", ["MemberStuck", "MemberSick"]],
+  ] as const) {
+    const world = formed();
+    world.podsMax = 3;
+    harm(world, votersOf(world)[1] ?? "", how, "DiskSlow");
+    after(world, 600);
+    assert.deepEqual(listed(world).slice(0, 2), reasons);
+  }
+});
+
+test("a lower quota only warns until a member gets it", () => {
+  const world = formed({ maintenanceWindows: [{ start: "02:00", end: "04:00" }] });
+  world.dbSizeBytes = 100e6;
+  world.edit({ etcdOptions: { quotaBackendBytes: 50e6 } });
+  const worstAfter = (seconds: number): string | undefined => {
+    after(world, seconds);
+    return world.cluster.status?.problems?.[0]?.severity;
+  };
+  assert.deepEqual([worstAfter(0), worstAfter(7200)], ["Warning", "Critical"]);
+});
