@@ -73,6 +73,7 @@ export interface VolumeState {
   capacity?: string;
   expansion?: Expansion | undefined;
   namedSize?: string | undefined;
+  enlargedAt?: string | undefined;
   namedClass?: string | undefined;
   storageClass?: string | undefined;
   /** What a member on it reports. With DiskHung, that member counts for no quorum and its pod cannot end. */
@@ -580,7 +581,10 @@ export class World {
         }
         if (step.change.kind === "assign") this.#assign(found, step.change);
         if (step.change.kind === "peerScheme") found.peerScheme = step.change.scheme;
-        if (step.change.kind === "grow") found.size = found.namedSize = step.change.size;
+        if (step.change.kind === "grow") {
+          found.size = found.namedSize = step.change.size;
+          found.enlargedAt = this.now;
+        }
         if (step.change.kind === "own") found.owned = true;
         return;
       }

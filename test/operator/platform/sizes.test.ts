@@ -136,3 +136,27 @@ test("members restart for a file system that grows only when it is mounted, in a
   assert.equal(world.quotaBytes, Math.ceil(2 ** 31 / 5));
   assert.match(told(world, "Ready"), /^True/);
 });
+
+test("an expansion gets its minutes also if the cluster was not Ready before", () => {
+  const [world, operator] = formed({ driver: "absent" }, { size: "1Gi" });
+  const isStuck = (): boolean =>
+    JSON.stringify(world.cluster.status?.problems).includes("GrowthStuck");
+  world.write(300);
+  operator.settle();
+  assert.match(told(world, "Ready"), /^False/);
+  world.edit({ storage: { size: "4Gi" } });
+  operator.settle(120_000);
+  assert.equal(isStuck(), false);
+  operator.settle();
+  assert.equal(isStuck(), true);
+});
+
+test("a new operator restarts no member for an older operator's expansion", () => {
+  const [world, operator] = formed({ driver: "offline" }, growing);
+  world.write(120);
+  operator.settle(120_000);
+  for (const volume of world.volumes.values()) volume.enlargedAt = undefined;
+  operator.settle();
+  assert.equal(count(operator, "delete Pod"), 0);
+  assert.match(told(world, "Degraded"), /^True GrowthStuck: .*kubectl quoin restart/);
+});

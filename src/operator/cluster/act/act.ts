@@ -14,6 +14,7 @@ import {
   type StatefulSet,
 } from "../../types/index.ts";
 import {
+  annotationEnlargedAt,
   annotationJoinOrder,
   annotationPeerScheme,
   annotationRole,
@@ -101,7 +102,7 @@ export async function act(
       await setFinalizer(cluster, step.finalizer, step.held, c);
       return "done";
     case "patchVolume": {
-      const body = volumePatch(cluster, step.uid, step.change);
+      const body = volumePatch(cluster, step.uid, step.change, c.now);
       await c.api.patch(resources.volumes, namespace, step.volume, body, signal);
       return "done";
     }
@@ -191,7 +192,12 @@ const patiently = async (change: Promise<ChangeResult>): Promise<ActResult> =>
 const withUid = (object: KubeObject, uid: string | undefined): KubeObject =>
   uid === undefined ? object : { ...object, metadata: { ...object.metadata, uid } };
 
-function volumePatch(cluster: EtcdCluster, uid: string, change: VolumeChange): unknown {
+function volumePatch(
+  cluster: EtcdCluster,
+  uid: string,
+  change: VolumeChange,
+  now: string,
+): unknown {
   switch (change.kind) {
     case "joinOrder":
       return { metadata: { uid, annotations: { [annotationJoinOrder]: change.joinOrder } } };
@@ -216,7 +222,10 @@ function volumePatch(cluster: EtcdCluster, uid: string, change: VolumeChange): u
     }
     case "grow":
       return {
-        metadata: { uid, annotations: { [annotationSize]: change.size } },
+        metadata: {
+          uid,
+          annotations: { [annotationSize]: change.size, [annotationEnlargedAt]: now },
+        },
         spec: { resources: { requests: { storage: change.size } } },
       };
     case "own":

@@ -46,6 +46,8 @@ export const annotationRole = "quoin.dev/role";
 export const annotationClass = "quoin.dev/storage-class";
 /** On a volume: the size that the operator last asked for. Absent before 0.6. */
 export const annotationSize = "quoin.dev/storage-size";
+/** On a volume: when the operator last asked for a larger size. Operators before 0.11 do not set it. */
+export const annotationEnlargedAt = "quoin.dev/enlarged-at";
 /** On a seed's volume and Job: digest of what it is filled with. Absent: an empty keyspace. */
 export const annotationSource = "quoin.dev/source";
 /** On a StatefulSet and its pods: the `templateDigest`. */

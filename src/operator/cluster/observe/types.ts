@@ -49,6 +49,8 @@ export interface ObservedVolume {
   readonly expansion?: Expansion | undefined;
   /** The size that the operator last asked for. Admission, an autoscaler or a user may have raised it. */
   readonly namedSize?: string | undefined;
+  /** See `annotationEnlargedAt`. */
+  readonly enlargedAt?: string | undefined;
   /** The class that the spec named for it, and the class that it got. */
   readonly namedClass?: string | undefined;
   readonly storageClass?: string | undefined;

@@ -1,6 +1,6 @@
 /** Plans the growth of volumes and of the default quota, and computes condition StorageReady. */
 
-import { type Condition, conditionOf, type Problem, type Reason } from "../../types/index.ts";
+import type { Condition, Problem, Reason } from "../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -80,13 +80,9 @@ export function growQuota(f: Facts): Plan | undefined {
   return stepPlan({ kind: "latch", set: { defaultQuotaBytes: next } }, "TendingVolumes", message);
 }
 
-/** A claim that no driver attends to has no condition. It has waited at most since Ready ended. */
-function isOverdue(f: Facts, { size, capacity = size, expansion }: ObservedVolume): boolean {
+function isOverdue(f: Facts, { size, capacity = size, enlargedAt }: ObservedVolume): boolean {
   const wantedBytes = Math.min(quantityBytes(size), quantityBytes(storageSize(f.cluster)));
-  const ready = conditionOf(f.cluster, "Ready");
-  const unreadySince = ready?.status === "False" ? ready.lastTransitionTime : f.context.now;
-  const since = expansion?.since || unreadySince;
-  return quantityBytes(capacity) < wantedBytes && msSince(f, since) >= expansionMsMax;
+  return quantityBytes(capacity) < wantedBytes && msSince(f, enlargedAt) >= expansionMsMax;
 }
 
 /** A growth that the API server has accepted, but that does not reach the volumes or the quota. */
@@ -97,10 +93,12 @@ export function stuckGrowth(f: Facts): Problem<"GrowthStuck"> | undefined {
     const message = `make room in the namespace, or set spec.resources: the members cannot restart with the quota for volumes of ${volumeSize(f)}, because ${obstacle}`;
     return obstacle === undefined ? undefined : { reason: "GrowthStuck", message };
   }
-  const { name, size, capacity, expansion } = volume;
+  const { name, size, capacity, expansion, enlargedAt } = volume;
+  const restart = enlargedAt
+    ? "its member restarts once for that, within spec.maintenanceWindows if there are any"
+    : "kubectl quoin restart mounts it again";
   const hint = expansion?.awaitsMount
-    ? (restartObstacle(f.observed) ??
-      "its member restarts once for that, within spec.maintenanceWindows if there are any")
+    ? (restartObstacle(f.observed) ?? restart)
     : "a provider may limit expansions, as EBS does to four in 24 hours";
   const message = `volume ${name} has not grown to ${size} (${expansion?.message ?? "no storage driver has answered"}); ${hint}. Correct what kubectl -n ${f.cluster.metadata.namespace} describe pvc ${name} shows, or set ${sizeField(f.cluster)} back to ${capacity}`;
   return { reason: "GrowthStuck", message };

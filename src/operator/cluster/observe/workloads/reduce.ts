@@ -11,6 +11,7 @@ import {
 } from "../../../types/index.ts";
 import {
   annotationClass,
+  annotationEnlargedAt,
   annotationJoinOrder,
   annotationPeerScheme,
   annotationRole,
@@ -74,6 +75,7 @@ export function digestVolume(v: Volume, ownerUid: string): ObservedVolume {
     size: v.spec?.resources?.requests?.["storage"] ?? "",
     capacity: v.status?.capacity?.["storage"],
     expansion: expansionOf(v.status),
+    enlargedAt: v.metadata.annotations?.[annotationEnlargedAt],
     namedSize: v.metadata.annotations?.[annotationSize],
     namedClass: v.metadata.annotations?.[annotationClass],
     storageClass: v.spec?.storageClassName,

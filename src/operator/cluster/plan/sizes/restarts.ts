@@ -22,6 +22,8 @@ function lacksMemory({ cluster, resizes }: Observed, m: ObservedMember): boolean
 /** A pod that is newer than the claim's condition has mounted the volume again, so it restarts no more. */
 function awaitsMount({ pod, volume }: ObservedMember, nowMs: number): boolean {
   if (!volume?.expansion?.awaitsMount || volume.deleting || !pod?.running) return false;
+  // An older operator's request must not restart a member when the operator is upgraded.
+  if (volume.enlargedAt === undefined) return false;
   const sinceMs = Date.parse(volume.expansion.since);
   return Date.parse(pod.createdAt ?? "") <= sinceMs && nowMs - sinceMs >= expansionMsMax;
 }
