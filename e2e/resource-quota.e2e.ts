@@ -13,11 +13,15 @@ const cluster = new TestCluster(namespace, "tight");
 
 /** Admission goes by the quota's status, which follows a moment later. */
 async function setQuota(membersMiB: number): Promise<void> {
-  // The operator may run in this namespace too.
-  const path = "-o=jsonpath={.items[*].spec.template.spec.containers[0].resources.requests.memory}";
-  const operatorBytes = quantityBytes(
-    (await cluster.kubectl("get", "deployments", path)).trim() || "0",
+  // The operator's replicas may run in this namespace too.
+  const path = "-o=jsonpath={.items[*].spec.containers[0].resources.requests.memory}";
+  const asked = await cluster.kubectl(
+    "get",
+    "pods",
+    "-l=app.kubernetes.io/name=quoin-operator",
+    path,
   );
+  const operatorBytes = (asked.match(/\S+/g) ?? []).map(quantityBytes).reduce((a, b) => a + b, 0);
   const memory = `${membersMiB + operatorBytes / 2 ** 20}Mi`;
   const quota = {
     apiVersion: "v1",
