@@ -252,7 +252,7 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
       const { checksum, prior } = (await position) ?? {};
       await sendAll(source);
       if (cancelled) return;
-      const { revision: at, compactRevision, hashKv, keys, liveBytes } = source.facts();
+      const { revision: at, compactRevision, hashKv, keys } = source.facts();
       call.setTrailer("quoin-revision", String(at));
       call.setTrailer("quoin-compact-revision", String(compactRevision));
       call.setTrailer("quoin-hash-kv", String(hashKv));
@@ -260,7 +260,7 @@ function snapshot(ctx: ApiContext, call: StreamCall): void {
       call.setTrailer("quoin-term", String(source.term));
       call.setTrailer("quoin-time-ms", String(timeMs));
       call.setTrailer("quoin-keys", String(keys));
-      call.setTrailer("quoin-live-bytes", String(liveBytes));
+      call.setTrailer("quoin-live-bytes", String(source.liveBytes));
       call.setTrailer("quoin-quota-bytes", String(ctx.member.options.quotaBytes));
       if (source.id) call.setTrailer("quoin-id", source.id);
       if (checksum) call.setTrailer("quoin-checksum", String(checksum));

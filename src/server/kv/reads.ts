@@ -33,6 +33,8 @@ const namedKeys = 100;
 /** A snapshot for Maintenance.Snapshot. The caller must release it. */
 export interface SnapshotSource {
   readonly sizeBytes: number;
+  /** The least that the keys took of the quota when the view had been opened. */
+  readonly liveBytes: number;
   /** The last entry that the snapshot includes. */
   readonly index: number;
   readonly term: number;
@@ -56,8 +58,6 @@ interface SnapshotFacts {
   readonly hashKv: number;
   /** The keys that exist at that revision. */
   readonly keys: number;
-  /** The least that the keys took of the quota when the view had been opened. */
-  readonly liveBytes: number;
 }
 
 export interface HashKvResult {
@@ -248,8 +248,8 @@ export class Reads {
           compactRevision: Math.max(0, job.compactRevision),
           hashKv: job.digest(),
           keys,
-          liveBytes,
         }),
+        liveBytes,
         release,
       };
     } catch (error) {
