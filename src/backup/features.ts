@@ -23,6 +23,8 @@ export const features = {
   export: "0.8",
   /** `quoin past` answers for `history --who` and `undo --by`. */
   authors: "0.8",
+  /** `--other-side` of `newest` and `standby`, and `reopen --if-voided`. */
+  pair: "0.12",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -551,6 +551,45 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9]{0,43}[a-z0-9])?$')
                                   message: "set hibernation.backup.scheduleRef.name to the name of an EtcdBackupSchedule in this namespace: at most 45 of a-z, 0-9 and '-'"
+                pair:
+                  description: >-
+                    Makes this cluster one of two that share an archive. One serves, and the other is its standby. Both get the same value.
+                    A new cluster takes its role and its data from the storage of its schedule, and from bootstrap only if nothing is stored.
+                    Beside this field, handover and bootstrap.restore.standby have no effect.
+                  type: object
+                  required: [sides, primary]
+                  x-kubernetes-validations:
+                    - rule: self.primary in self.sides
+                      message: "set pair.primary to one of pair.sides"
+                    - rule: self.sides.size() != 2 || self.sides[0] != self.sides[1]
+                      message: "give the two sides different namespaces or names: the storage tells them apart by those"
+                  properties:
+                    sides:
+                      description: The namespace and name of both clusters, such as shop/orders. Only the first may begin without stored data.
+                      type: array
+                      minItems: 2
+                      maxItems: 2
+                      items:
+                        type: string
+                        maxLength: 104
+                        pattern: &clusterPath '^[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z]([-a-z0-9]*[a-z0-9])?$'
+                    primary:
+                      description: The side that should serve. Once both sides name the standby, it takes over without losing a write.
+                      type: string
+                      maxLength: 104
+                    scheduleRef:
+                      description: The EtcdBackupSchedule whose storage both sides use. By default it is the cluster's only one with continuous.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string, minLength: 1, maxLength: 253}
+                    consent:
+                      description: Allows one step that can lose writes. The cluster's status gives the value. It works once, and only on that side.
+                      type: string
+                      maxLength: 70
+                      x-kubernetes-validations:
+                        - rule: self.matches('^(promote|force|reopen|follow)-.')
+                          message: "copy the whole value for pair.consent from the cluster's status, such as force-x7k2m9qb"
                 handover:
                   description: >-
                     Closes the cluster, so that a standby takes over without losing a write. It waits until that standby has
@@ -570,7 +609,7 @@ spec:
                       description: The standby's namespace and name, such as west/main.
                       type: string
                       maxLength: 104
-                      pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z]([-a-z0-9]*[a-z0-9])?$'
+                      pattern: *clusterPath
                     scheduleRef:
                       description: The EtcdBackupSchedule whose archive the standby follows. By default it is the cluster's only one with continuous.
                       type: object
@@ -1758,6 +1797,12 @@ spec:
                     since: {type: string, format: date-time, description: When the phase began.}
                     backup: {type: string, description: The EtcdBackup that is taken before the members stop.}
                     schedule: {type: string, description: The EtcdBackupSchedule that takes it.}
+                pair:
+                  description: What the storage has shown about this side of a pair.
+                  type: object
+                  properties:
+                    start: {type: string, enum: [New, Restore, Standby], description: "How the present members begin. New follows spec.bootstrap."}
+                    yields: {type: boolean, description: "This side has given up writes, and the storage may not show that yet."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object
@@ -1772,6 +1817,7 @@ spec:
                     since: {type: string, format: date-time, description: When the phase began.}
                     revision: {type: integer, format: int64, description: "The cluster's last revision. After a reopening, the one that it went on with."}
                     stored: {type: boolean, description: "The storage has the last entry, so the standby can take over without this cluster."}
+                    ifVoided: {type: boolean, description: "Nobody has consented to this reopening, so the cluster stays closed unless the handover is void."}
                     bumped: {type: boolean, description: "Whether the reopening made the revision jump."}
                     message: {type: string, description: "What the handover waits for, or why it has failed."}
                 usedHandovers:

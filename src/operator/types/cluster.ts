@@ -23,6 +23,7 @@ import type {
   RestartStatus,
   UpdateStrategy,
 } from "./life.ts";
+import type { PairSpec, PairStatus } from "./pair.ts";
 import type { PodExtras, Probes } from "./pod.ts";
 import type { ManagedQuota, PrefixQuota } from "./prefix-quotas.ts";
 import type { ClusterProblem } from "./problems.ts";
@@ -129,6 +130,7 @@ export interface EtcdClusterSpec {
   readonly job?: PodMarks & PodExtras & Pick<JobSettings, "resources">;
   readonly paused?: boolean;
   readonly hibernation?: HibernationSpec;
+  readonly pair?: PairSpec;
   readonly handover?: HandoverSpec;
   readonly restart?: MemberRequest;
   readonly leaderChange?: MemberRequest;
@@ -310,6 +312,7 @@ export interface EtcdClusterStatus {
   /** Digest of the pod template that waits for spec.updateStrategy.approved. */
   readonly awaitingApproval?: string;
   readonly hibernation?: HibernationStatus;
+  readonly pair?: PairStatus;
   readonly handover?: ClusterHandover;
   /** The IDs of spec.handover, and each `takeOver/<id>`, that have acted. The newest is first. */
   readonly usedHandovers?: readonly string[];

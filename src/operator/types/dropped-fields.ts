@@ -43,6 +43,7 @@ const newerFields = {
   },
   "spec.storage.maxSize": { since: "0.8" },
   "spec.quotas": { since: "0.8" },
+  "spec.pair": { since: "0.12", annotation: "quoin.dev/pair" },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

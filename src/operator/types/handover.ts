@@ -33,6 +33,8 @@ export interface ClusterHandover {
   readonly revision?: number;
   /** Closed: the storage has the last entry, so the standby can take over without this cluster. */
   readonly stored?: boolean;
+  /** Reopening: nobody has consented, so the cluster stays closed unless the handover is void. */
+  readonly ifVoided?: boolean;
   /** Reopened: whether the revision has jumped, because the cluster had closed. */
   readonly bumped?: boolean;
   /** What the handover waits for, or why it has failed. */

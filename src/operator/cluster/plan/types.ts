@@ -45,6 +45,7 @@ type Latched = Pick<
   | "replacing"
   | "failedTemplate"
   | "hibernation"
+  | "pair"
   | "handover"
   | "usedHandovers"
   | "demotion"

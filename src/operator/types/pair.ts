@@ -1,0 +1,43 @@
+/** Two clusters that take turns at serving. See src/operator/cluster/DESIGN.md#pairs. */
+import type { ObjectRef } from "./backup.ts";
+import type { EtcdCluster } from "./cluster.ts";
+
+export interface PairSpec {
+  /** `<namespace>/<name>` of both clusters. Only the first may begin without stored data. */
+  readonly sides: readonly string[];
+  /** The side that should serve. */
+  readonly primary: string;
+  /** Default: the cluster's only schedule with `continuous`. */
+  readonly scheduleRef?: ObjectRef;
+  /** A value of `consentFor`. */
+  readonly consent?: string;
+}
+
+export interface PairStatus {
+  /** How the present members begin, as the storage has shown. New: as spec.bootstrap says. */
+  readonly start?: "New" | "Restore" | "Standby";
+  /** This side has given up writes, and the storage may not show that yet. */
+  readonly yields?: boolean;
+}
+
+/**
+ * promote, force: a side without members serves. reopen: a closed side serves again.
+ * follow: a side gives up the writes that only it has.
+ */
+export type PairAction = "promote" | "force" | "reopen" | "follow";
+
+/** It names the cluster's present members or handover, so it works once and on one side. */
+export const consentFor = (action: PairAction, { status }: EtcdCluster): string =>
+  `${action}-${action === "reopen" ? status?.handover?.id : status?.clusterToken?.slice(0, 8)}`;
+
+export const consentsTo = (action: PairAction, cluster: EtcdCluster): boolean =>
+  cluster.spec.pair?.consent === consentFor(action, cluster);
+
+export const sideOf = ({ metadata }: EtcdCluster): string =>
+  `${metadata.namespace}/${metadata.name}`;
+
+export const otherSideOf = (cluster: EtcdCluster): string | undefined =>
+  cluster.spec.pair?.sides.find((side) => side !== sideOf(cluster));
+
+export const isPrimary = (cluster: EtcdCluster): boolean =>
+  cluster.spec.pair?.primary === sideOf(cluster);
