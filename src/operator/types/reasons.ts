@@ -129,6 +129,7 @@ export const reasons = {
     MemberStuck: { on: problem, runbook: "member-stuck" },
     MemberUnhealthy: { on: problem, runbook: "member-unhealthy" },
     MemoryNotGranted: { on: problem, runbook: "memory-not-granted", severity: "Warning" },
+    NobodyServes: { on: problem, runbook: "nobody-serves", severity: "Critical" },
     NodeUnreachable: { on: problem, runbook: "node-unreachable" },
     NoProgress: { on: problem, runbook: "no-progress" },
     OutOfMemory: { on: problem, runbook: "out-of-memory", severity: "Warning" },
