@@ -11,6 +11,8 @@ spec:
   replicas: 3
   storage:
     size: 8Gi
+  # For a cluster with a standby, install the same values in both namespaces, with a schedule that has continuous.
+  # pair: {sides: [shop/orders, dr/orders], primary: shop/orders}
 
 # Backup schedules by name. Each is the spec of an EtcdBackupSchedule without clusterRef. The object is called
 # <cluster>-<name>. This is a map, so that a second values file can override a single field.
@@ -38,6 +40,7 @@ schedules: {}
 # The destination cannot be a pvc. Fields of spec.bootstrap.restore override the ones that this sets.
 # With spec.bootstrap.restore.standby, or a target such as source.targetTime, the cluster never starts empty.
 # It has no effect while spec.bootstrap.import is set.
+# spec.pair restores by itself. Beside it, this acts only if the pair's storage has nothing of either side.
 restoreFromSchedule: ""
 
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.

@@ -116,6 +116,18 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   assert.match(unproven.errors, /takes only verified backups/);
 });
 
+test("a pair has its annotation, and must name the release's cluster", { skip }, async () => {
+  const { namespace } = (await render("etcd-cluster", {})).get("EtcdCluster r")?.metadata ?? {};
+  const pair = { sides: [`${namespace}/r`, "dr/r"], primary: "dr/r" };
+  const all = { schedule: "@daily", continuous: {}, destination: { s3: { bucket: "backups" } } };
+  const values = { spec: { pair }, schedules: { all }, restoreFromSchedule: "all" };
+  const made = (await render("etcd-cluster", values)).get("EtcdCluster r");
+  assert.deepEqual(made?.spec.pair, pair);
+  assert.equal(made?.metadata.annotations?.["quoin.dev/pair"], "true");
+  const renamed = await template("etcd-cluster", { ...values, name: "other" });
+  assert.match(renamed.errors, /put \S+\/other into spec.pair.sides/);
+});
+
 test("an opt-out of replacing sick members also shows in an annotation", { skip }, async () => {
   const marks = [];
   for (const spec of [{}, { repair: { sickMembers: true } }, { repair: { sickMembers: false } }]) {

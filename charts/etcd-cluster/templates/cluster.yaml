@@ -22,6 +22,14 @@ metadata:
     {{- /* An older definition drops the field. The operator then sees the annotation, and replaces no sick member. */}}
     quoin.dev/keeps-sick-members: "true"
     {{- end }}
+    {{- with .Values.spec.pair }}
+    {{- $side := printf "%s/%s" $.Release.Namespace $name }}
+    {{- if not (has $side .sides) }}
+      {{- fail (printf "put %s into spec.pair.sides, or change the release's namespace or the value name: the sides are %s" $side (join " and " .sides)) }}
+    {{- end }}
+    {{- /* An older definition drops the field. The operator then sees the annotation, and starts no new cluster. */}}
+    quoin.dev/pair: "true"
+    {{- end }}
     quoin.dev/chart-replicas: {{ .Values.spec.replicas | quote }}
     {{- with include "etcd-cluster.path" . }}
     quoin.dev/chart-path: {{ . }}
