@@ -110,6 +110,9 @@ export type Promotion = "IfSourceStopped" | "Force";
 /** The content of the promotion file that makes the standby of this name wait for a handover. */
 export const takeOverText = (id: string, standby: string): string => `TakeOver ${id} ${standby}`;
 
+/** In place of an ID: the standby of a pair waits for whichever handover names it. */
+export const anyHandover = "*";
+
 /** A handover's ID is part of keys in the storage. */
 export const handoverIdPattern = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 

@@ -34,6 +34,10 @@ export type BackupErrorCode =
   | "HandoverUsed"
   /** A standby has taken over from the cluster, which therefore stores nothing more. */
   | "HandedOver"
+  /** Both sides of a pair may have writes that the other lacks. */
+  | "SidesDiverged"
+  /** The other side of a pair should serve, and has stored nothing to follow. */
+  | "OtherSideSilent"
   /** SIGTERM: deadline, drain or deletion. */
   | "Interrupted";
 

@@ -48,6 +48,7 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "DrillFailed",
   "HandoverUsed",
   "HandedOver",
+  "SidesDiverged",
 ]);
 
 const exitCodeOf = ({ outcome, reason = "Unexpected", checked, copied }: JobReport): number =>

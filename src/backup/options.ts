@@ -66,6 +66,16 @@ export interface BackupChoice {
   readonly cluster: NamespacedName;
   readonly schedule?: string;
   readonly lineage?: string;
+  /** The names of a pair, if its stored handovers have chosen `cluster`. Neither then counts as a successor. */
+  readonly sides?: readonly string[];
+}
+
+export interface PairQuestion {
+  readonly other: NamespacedName;
+  /** The user's consent: whose data counts if the storage cannot tell. */
+  readonly keep?: "own" | "other";
+  /** Without it, an empty storage makes the look-up wait for the other side. */
+  readonly mayBegin: boolean;
 }
 
 /** The running cluster that a snapshot is taken from. */
@@ -147,6 +157,8 @@ export interface StandbyOptions extends SeedOptions {
   readonly promoteFile: string;
   /** The history to move to, even if the standby must drop its data for that. */
   readonly history?: string;
+  /** In a pair: the standby's own `<namespace>/<name>`. */
+  readonly side?: string;
 }
 
 interface HandoverOptions extends SourceCluster, Pick<BackupChoice, "cluster"> {
@@ -162,10 +174,13 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
   readonly kind: "reopen";
   /** False if `cluster` is only the default. */
   readonly namesCluster: boolean;
+  /** A closed cluster stays closed unless the storage shows that the handover is void. */
+  readonly ifVoided?: true;
 }
 
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {
   readonly kind: "newest";
+  readonly pair?: PairQuestion;
 }
 
 interface VerifyOptions {

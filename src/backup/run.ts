@@ -47,6 +47,8 @@ export async function runJob(
     case "reopen":
       return (await import("./handover/reopen.ts")).reopen(options, job);
     case "newest":
+      if (options.pair !== undefined)
+        return (await import("./handover/pair.ts")).lookUpPair(options.cluster, options.pair, job);
       return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;

@@ -250,6 +250,8 @@ export interface JobReport {
   readonly handover?: HandoverResult;
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */
   readonly empty?: true;
+  /** Set by `newest --other-side` if the cluster is to be the standby of that side. */
+  readonly follows?: true;
   /** What `verify` found in a cluster's backups. `damagedKeys` has the newest five, newest first. */
   readonly checked?: {
     readonly passed: number;

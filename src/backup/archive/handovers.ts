@@ -26,6 +26,10 @@ export interface HandoverNote {
   readonly folder?: string;
   /** What the standby adds to its revision if it is promoted by force. */
   readonly forcedBump?: number;
+  /** Orders the takeovers of a pair. See `nextTurn`. */
+  readonly turn?: number;
+  /** In place of `history`: the ID of the cluster whose writes the user has given up. */
+  readonly abandons?: string;
 }
 
 const format = "quoin-archive-handover/v1";
@@ -33,6 +37,7 @@ const shape: Shape = {
   says: is(/^(Ready|Taken|Voided)$/),
   ...{ history: absentOr(text), index: absentOr(count), revision: absentOr(count) },
   ...{ standby: absentOr(text), folder: absentOr(text), forcedBump: absentOr(count) },
+  ...{ turn: absentOr(count), abandons: absentOr(text) },
 };
 /** A look-up reads only the outcomes that were written last. */
 const outcomesMax = 16;
@@ -84,13 +89,30 @@ export async function takeoverOf(
   return outcome?.says === "Taken" && outcome.history === state.history ? outcome : undefined;
 }
 
-/** The last handovers of a name that a standby has taken. */
-export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]> {
+/** The IDs that have an object for this step, the newest first. */
+async function idsWith(place: ArchivePlace, step: HandoverStep): Promise<string[]> {
   const folder = folderOf(place.prefix);
   const objects = await Array.fromAsync(place.destination.list(folder));
-  const ids = objects
+  const pattern = new RegExp(`^([\\w.-]+)\\.${step}\\.json$`);
+  return objects
     .sort((a, b) => b.modifiedMs - a.modifiedMs)
-    .flatMap(({ key }) => /^([\w.-]+)\.outcome\.json$/.exec(key.slice(folder.length))?.[1] ?? []);
+    .flatMap(({ key }) => pattern.exec(key.slice(folder.length))?.[1] ?? []);
+}
+
+/** The handovers of a name that a standby has answered, and that have no outcome. */
+export async function openHandovers(place: ArchivePlace): Promise<string[]> {
+  const ended = new Set(await idsWith(place, "outcome"));
+  return (await idsWith(place, "ready")).filter((id) => !ended.has(id));
+}
+
+/** Outcomes are never deleted, so their number orders the takeovers of a pair without a clock. */
+export async function nextTurn(sides: readonly ArchivePlace[]): Promise<number> {
+  return (await Promise.all(sides.map((it) => idsWith(it, "outcome")))).flat().length + 1;
+}
+
+/** The last handovers of a name that a standby has taken. */
+export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]> {
+  const ids = await idsWith(place, "outcome");
   const outcomes = await Promise.all(
     ids.slice(0, outcomesMax).map((id) => readHandover(place, id, "outcome")),
   );

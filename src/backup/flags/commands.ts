@@ -38,6 +38,9 @@ const handoverFlags = [
   ...storageFlags,
 ];
 
+/** Only the operator runs a pair (src/backup/archive/DESIGN.md#pairs). */
+const pairFlag = (syntax: string) => flag(syntax, "", { hidden: true });
+
 export const backupCommands = {
   save: {
     use: "save URL",
@@ -154,6 +157,7 @@ export const backupCommands = {
       ...choiceFlags,
       lineage,
       choiceFlag("--history=ID", "follow this history, even if that drops the standby's data"),
+      pairFlag("--other-side=NS/NAME"),
       ...newMemberFlags,
       ...storageFlags,
     ],
@@ -192,6 +196,7 @@ export const backupCommands = {
     ],
     flags: [
       flag("--id=ID", "the handover that has closed the cluster"),
+      pairFlag("--if-voided"),
       flag(
         "--bump-revision=N",
         "how far to jump beyond a forced standby (default or 0: 1000000000)",
@@ -206,7 +211,13 @@ export const backupCommands = {
       ["Find the newest verified state", "quoin backup newest ./backups"],
       ["Find the base for revision 2", "quoin backup newest ./backups --to 2"],
     ],
-    flags: [...targetFlags, ...choiceFlags, lineage, ...storageFlags],
+    flags: [
+      ...targetFlags,
+      ...choiceFlags,
+      lineage,
+      ...["--other-side=NS/NAME", "--keep=own|other", "--may-begin"].map(pairFlag),
+      ...storageFlags,
+    ],
   },
   verify: {
     use: "verify URL",

@@ -1,10 +1,10 @@
-/** The flags of `hand-over` and `reopen`. */
+/** The flags of `hand-over`, of `reopen`, and of the look-up of a pair. */
 
 import { quoted } from "../../lib/quoted.ts";
 import { handoverIdPattern } from "../archive-types.ts";
-import type { HandOverOptions, ReopenOptions } from "../options.ts";
+import type { HandOverOptions, PairQuestion, ReopenOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
-import { choiceOf } from "./recurring.ts";
+import { choiceOf, named, optional } from "./recurring.ts";
 import { defaultBump } from "./restoring.ts";
 import { sourceClusterOf } from "./storing.ts";
 import { type FlagValues, invalid } from "./values.ts";
@@ -30,6 +30,17 @@ export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions 
   kind: "reopen",
   ...handoverOf(flags, env),
   namesCluster: !flags.lacks("cluster"),
+  ...(flags.has("if-voided") && { ifVoided: true }),
   // With 0, the cluster would go on at the very revision of a standby that was promoted by force.
   revisionBump: flags.count("bump-revision") || defaultBump,
 });
+
+export function pairQuestionOf(flags: FlagValues): PairQuestion | undefined {
+  const other = flags.get("other-side");
+  if (other === undefined) return undefined;
+  return {
+    other: named("other-side", other),
+    ...optional("keep", flags.oneOf("keep", ["own", "other"])),
+    mayBegin: flags.has("may-begin"),
+  };
+}

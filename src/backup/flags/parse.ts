@@ -11,7 +11,7 @@ import { type DestinationOptions, destinationFrom } from "../storage/destination
 import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
 import type { Variables } from "../storage/kind.ts";
 import type { BackupCommandName } from "./commands.ts";
-import { handOverOptions, reopenOptions } from "./handover.ts";
+import { handOverOptions, pairQuestionOf, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
@@ -98,7 +98,12 @@ function commandOptions(
       return { kind, output, ...(cluster && { cluster: named("cluster", cluster) }) };
     }
     case "newest":
-      return { kind, ...choiceOf(flags), ...optional("target", archiveTargetOf(flags, env)) };
+      return {
+        kind,
+        ...choiceOf(flags),
+        ...optional("target", archiveTargetOf(flags, env)),
+        ...optional("pair", pairQuestionOf(flags)),
+      };
     case "verify": {
       const verify = flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum";
       return { kind, source: sourceOf(flags), verify, scratchDir: scratchDirOf(flags, env) };

@@ -37,6 +37,7 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   intervalMs: intervalOf(flags),
   promoteFile: flags.required("promote-file"),
   ...optional("history", archiveTargetOf(flags, env)?.history),
+  ...optional("side", flags.get("other-side")),
 });
 
 export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => ({

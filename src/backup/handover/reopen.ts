@@ -11,7 +11,7 @@ import {
   readHandover,
   takerOf,
 } from "../archive/index.ts";
-import type { HandoverResult } from "../archive-types.ts";
+import { type HandoverResult, handoverStatusMessage } from "../archive-types.ts";
 import { BackupError, isRefusedListing } from "../errors.ts";
 import { defaultBump } from "../flags/restoring.ts";
 import { throwIfInterrupted } from "../interruption.ts";
@@ -31,8 +31,12 @@ const patienceMs = 30_000;
 
 /** It may be killed, and run again. */
 export function reopen(o: ReopenOptions, job: Job): Promise<JobReport> {
-  const failed = async (problem: string): Promise<undefined> =>
-    void job.logger.warn("cannot reopen the cluster yet", { problem });
+  const failed = async (problem: string): Promise<undefined> => {
+    job.logger.warn("cannot reopen the cluster yet", { problem });
+    // The operator shows this line, because only a consent may end the wait.
+    if (o.ifVoided)
+      job.logger.warn(handoverStatusMessage, { status: { state: "Closed", problem } });
+  };
   return withRecord(o, job, (record) => attempt(o, job, record), failed);
 }
 
@@ -83,6 +87,11 @@ async function attempt(o: ReopenOptions, job: Job, record: HandoverRecord): Prom
     const { revision } = isPrepared ? await record.change(state, { phase: REOPENED }) : state;
     const message = `The cluster is open, and the handover ${id} is over.`;
     return report({ outcome: isPrepared ? "Voided" : known, revision }, message);
+  }
+  if (o.ifVoided && known !== "Voided") {
+    const message = `The cluster stays closed. ${riskOf(state, outcome)}`;
+    if (known === "Taken") return report({ outcome: known, revision: state.revision }, message);
+    throw new BackupError("DestinationFailed", message, true);
   }
   const bump = await bumpOf(o, voiding, state, job);
   const { revision } = await record.change(state, { phase: REOPENED }, bump);

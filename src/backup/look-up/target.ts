@@ -95,7 +95,7 @@ export async function findTarget(
   // During a wait, the chosen history may have grown, been replaced or expired.
   if (hasGrown || performance.now() - listedAt > staleMs) found = await reread();
   if (target === undefined && choice !== undefined)
-    found = await withoutSuccessor(found, reread, job);
+    found = await withoutSuccessor(found, reread, job, choice.sides);
   if (found.resolved !== undefined && wasReopened(found.resolved.history)) {
     const side = await findOtherSide(store, found.catalog, target);
     if (side?.hasTarget) found = { ...found, warnings: [...found.warnings, side.text] };
@@ -132,21 +132,24 @@ async function withoutSuccessor(
   first: FoundTarget,
   reread: () => Promise<FoundTarget>,
   job: Job,
+  sides: readonly string[] = [],
 ): Promise<FoundTarget> {
   const { store } = first;
   const newestIn = (it: FoundTarget) => it.resolved?.history ?? it.backup;
   let [found, newest] = [first, newestIn(first)];
   if (newest === undefined) return found;
   const relatives = await findRelatives(store, found.catalog);
+  const others = relatives.found.filter(({ prefix }) => !sides.includes(prefix.slice(0, -1)));
   const children = () =>
-    newest ? childrenOf({ ...store, contents: found.catalog }, newest, relatives.found) : [];
+    newest ? childrenOf({ ...store, contents: found.catalog }, newest, others) : [];
   const isTakenOver = children().some(({ isSuccessor }) => isSuccessor);
   if (isTakenOver && "id" in newest && (await growsAgain(store, [newest], job))) {
     found = await reread();
     newest = newestIn(found);
   }
   const name = store.prefix.slice(0, -1);
-  const takeover = newest && (await takeoverAt(store, newest, found.catalog));
+  const takeover =
+    newest && sides.length === 0 ? await takeoverAt(store, newest, found.catalog) : undefined;
   const successors = children()
     .filter(({ isSuccessor, cluster }) => isSuccessor || cluster === takeover?.standby)
     .map((it) => `--cluster=${it.cluster} has its writes (${it.text})`);

@@ -4,7 +4,7 @@ import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/quoted.ts";
 import { readAnyText } from "../../lib/text.ts";
-import { handoverIdPattern, type Promotion } from "../archive-types.ts";
+import { anyHandover, handoverIdPattern, type Promotion } from "../archive-types.ts";
 import { BackupError, codeOf } from "../errors.ts";
 import type { Destination } from "../types.ts";
 import type { AwaitedHandover } from "./takeover.ts";
@@ -52,7 +52,7 @@ export class PromotionFile implements Disposable {
         this.problem = `Cannot read ${this.#path}: ${messageOf(error)}.`;
     }
     const [, id = "", standby = this.#member] = /^TakeOver\s+(\S+)(?:\s+(\S+))?$/.exec(text) ?? [];
-    this.awaited = handoverIdPattern.test(id) ? { id, standby } : undefined;
+    this.awaited = id === anyHandover || handoverIdPattern.test(id) ? { id, standby } : undefined;
     const asked =
       text === "IfSourceStopped" || text === "Force" ? text : this.awaited && "TakeOver";
     if (asked === undefined && text !== "")

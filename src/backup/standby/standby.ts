@@ -112,7 +112,7 @@ class StandbyRun {
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
-    this.#takeover = new Takeover(this.#view, replica, fitness, o.revisionBump);
+    this.#takeover = new Takeover(this.#view, replica, fitness, o);
   }
 
   async untilPromoted(): Promise<ReplayedData> {
@@ -251,6 +251,7 @@ class StandbyRun {
     const all = [
       ...notes,
       forestalled,
+      await this.#takeover.recordPromotion(held),
       note.isUnproven ? unprovenBase : "",
       ...this.#successors(held, relatives),
       relatives.warning ?? "",

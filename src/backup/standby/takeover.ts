@@ -7,11 +7,13 @@ import {
   type HandoverNote,
   type HandoverStep,
   isClosed,
+  nextTurn,
   readHandover,
   takerOf,
 } from "../archive/index.ts";
-import type { HandoverResult } from "../archive-types.ts";
+import { anyHandover, type HandoverResult } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
+import type { StandbyOptions } from "../options.ts";
 import type { Fitness } from "./fitness.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
@@ -34,6 +36,10 @@ export class Takeover {
   readonly #replica: Replica;
   readonly #fitness: Fitness;
   readonly #forcedBump: number;
+  /** Its own name, if it is one side of a pair. */
+  readonly #side: string | undefined;
+  /** The last handover of the pair that was seen to be void. */
+  #voided = "";
   /** The ID and the entry for which the storage has shown no obstacle. */
   #checked = "";
   #durableFolder: string | undefined;
@@ -46,36 +52,62 @@ export class Takeover {
   /** Why this standby must not be promoted without force. Set only if its source has closed for a handover. */
   obstacle: string | undefined;
 
-  constructor(view: ArchiveView, replica: Replica, fitness: Fitness, forcedBump: number) {
+  constructor(view: ArchiveView, replica: Replica, fitness: Fitness, o: StandbyOptions) {
     this.#view = view;
     this.#replica = replica;
     this.#fitness = fitness;
-    this.#forcedBump = forcedBump;
+    this.#forcedBump = o.revisionBump;
+    this.#side = o.side;
   }
 
   /**
    * Takes the next step for the replayed state. `isFit` says that the standby could take over at once.
    * Rejects with BackupError.
    */
-  async follow(held: HeldState, wish: AwaitedHandover | undefined, isFit: boolean): Promise<void> {
+  async follow(held: HeldState, asked: AwaitedHandover | undefined, isFit: boolean): Promise<void> {
     this.obstacle = undefined;
-    if (wish === undefined) {
-      this.fitFor = undefined;
-      this.obstacle = await this.#findObstacle(held);
-      return;
-    }
-    await this.#fitness.assertCanServe(held);
+    const isNamed = asked !== undefined && asked.id !== anyHandover;
+    const wish = isNamed ? asked : await this.#announced(held, asked);
+    if (asked === undefined) this.fitFor = undefined;
+    if ((wish ?? asked) !== undefined) await this.#fitness.assertCanServe(held);
     const { revision } = held.replay.state.handover;
-    if (await this.#advance(held, wish, isFit))
+    if (wish === undefined) this.obstacle = await this.#findObstacle(held);
+    else if (await this.#advance(held, wish, isFit))
       this.won = { id: wish.id, outcome: "Taken", revision };
-    this.fitFor = isFit ? wish.id : undefined;
+    this.fitFor = isFit ? asked?.id : undefined;
+  }
+
+  /**
+   * The open handover that names this side of a pair. The source has closed on this standby's answer,
+   * so a closed one counts even if nothing is asked any more.
+   */
+  async #announced(
+    { replay, note }: HeldState,
+    asked: AwaitedHandover | undefined,
+  ): Promise<AwaitedHandover | undefined> {
+    const state = replay.state.handover;
+    const { id, standby, phase, index } = state;
+    const isOpen = isClosed(state) || (asked && phase === quoinpb.HandoverPhase.PREPARED);
+    if (!isOpen || standby !== (this.#side ?? asked?.standby) || id === this.#voided)
+      return undefined;
+    if (this.#checked === `${id} ${index}`) return { id, standby };
+    const { store } = this.#view;
+    const ready = await readHandover(store, id, "ready");
+    // Nobody could take the answer of a lost volume. The source reopens, and begins again.
+    const outcome = await (ready !== undefined && ready.folder !== note.folder
+      ? claimHandover(store, id, "outcome", { says: "Voided" })
+      : readHandover(store, id, "outcome"));
+    if (outcome?.says !== "Voided") return { id, standby };
+    this.#voided = id;
+    return undefined;
   }
 
   /** How long the standby may rest between two looks. */
   pollMs(wish: AwaitedHandover): number {
     const { id, index = 0 } = this.#replica.held?.replay.state.handover ?? {};
     if (index !== this.#changed.index) this.#changed = { index, at: performance.now() };
-    const isSoon = id === wish.id && performance.now() < this.#changed.at + announcementMs;
+    const isSoon =
+      [id, anyHandover].includes(wish.id) && performance.now() < this.#changed.at + announcementMs;
     return isSoon ? pollMs.after : pollMs.before;
   }
 
@@ -108,7 +140,11 @@ export class Takeover {
       const outcome = await readHandover(this.#view.store, id, "outcome");
       throw outcome === undefined ? reserved(id) : over(id, outcome);
     }
-    const outcome = await this.#claim(held, "outcome", { says: "Taken", standby });
+    const outcome = await this.#claim(held, "outcome", {
+      says: "Taken",
+      standby,
+      ...(await this.#turn()),
+    });
     if (outcome.folder !== held.note.folder) throw over(id, outcome);
     return true;
   }
@@ -145,6 +181,29 @@ export class Takeover {
       if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
       return `The handover ${state.id} is still open, so ${state.standby} may take over too. ${error.message}`;
     }
+  }
+
+  /** Keeps a source that is created again from serving beside this side of a pair. Resolves to a note for the report. */
+  async recordPromotion({ replay, note: { history } }: HeldState): Promise<string> {
+    if (this.#side === undefined) return "";
+    const { index, revision } = replay.position;
+    try {
+      const note = { standby: this.#side, history, index, revision, ...(await this.#turn()) };
+      await claimHandover(this.#view.store, `promoted-${note.turn}`, "outcome", {
+        says: "Taken",
+        ...note,
+      });
+      return "";
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
+      return `The storage does not show this promotion, so do not create the other side again before this one archives. ${error.message}`;
+    }
+  }
+
+  async #turn(): Promise<Pick<HandoverNote, "turn">> {
+    const { store } = this.#view;
+    if (this.#side === undefined) return {};
+    return { turn: await nextTurn([store, { ...store, prefix: `${this.#side}/` }]) };
   }
 
   async #claim(held: HeldState, step: HandoverStep, note: HandoverNote): Promise<HandoverNote> {

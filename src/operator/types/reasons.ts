@@ -223,6 +223,8 @@ export const reasons = {
     DestinationUnreachable: { on: failure, runbook: "last-backup-failed" },
     DrillFailed: { on: failure, runbook: "last-backup-failed" },
     HandedOver: { on: failure, runbook: "last-backup-failed" },
+    SidesDiverged: { on: failure, runbook: "restore-source-missing" },
+    OtherSideSilent: { on: failure, runbook: "restore-source-missing" },
     HandoverUsed: { on: failure, runbook: "last-backup-failed" },
     HashMismatch: { on: failure, runbook: "last-backup-failed" },
     Interrupted: { on: failure, runbook: "last-backup-failed" },
