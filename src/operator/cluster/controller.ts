@@ -27,6 +27,7 @@ import {
   isHandedOver,
   isHandingOver,
   isMixed,
+  isPrimary,
   isSameButArchive,
   type KubeObject,
   type Problem,
@@ -130,7 +131,7 @@ export class ClusterController implements KindController<EtcdCluster> {
   isUrgent(cluster: EtcdCluster): boolean {
     const { incident, replacing, transition, standby } = cluster.status ?? {};
     const { promote, takeOver } = cluster.spec.bootstrap?.restore?.standby ?? {};
-    const isFollowing = standby !== undefined && !promote && !takeOver;
+    const isFollowing = standby !== undefined && !promote && !takeOver && !isPrimary(cluster);
     return (
       (incident ?? replacing) !== undefined ||
       (transition !== undefined && !isFinal(transition.phase) && !isFollowing) ||

@@ -3,9 +3,11 @@ import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
 import { type EtcdCluster, hasFormed } from "./cluster.ts";
 
 /** Whether the cluster is to follow an archive, and has had no member so far. */
-export const isStandby = (cluster: EtcdCluster | undefined): boolean =>
-  cluster?.status?.standby !== undefined ||
-  (cluster?.spec.bootstrap?.restore?.standby !== undefined && !hasFormed(cluster.status));
+export function isStandby(cluster: EtcdCluster | undefined): boolean {
+  const { spec, status } = cluster ?? {};
+  const restore = spec?.pair ? status?.transition?.restore : spec?.bootstrap?.restore;
+  return status?.standby !== undefined || (restore?.standby !== undefined && !hasFormed(status));
+}
 
 const targetFields = ["history", "targetTime", "targetRevision", "targetIndex"] as const;
 

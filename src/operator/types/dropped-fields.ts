@@ -101,9 +101,9 @@ export function droppedAdvice(object: KubeObject, ...fields: Field[]): string | 
   return undefined;
 }
 
-/** Without its target or `standby`, a restore would give another state, or start a second live cluster. */
+/** Without its target, `standby` or `pair`, a restore would give another state, or start a second live cluster. */
 export const droppedSetting = (object: KubeObject): string | undefined =>
-  droppedAdvice(object, "the source's target", "spec.bootstrap.restore.standby");
+  droppedAdvice(object, "the source's target", "spec.bootstrap.restore.standby", "spec.pair");
 
 /** Whether `optionsOf` this schedule lack an encryption that was asked for. No backup may use them then. */
 export const lacksEncryption = (schedule: EtcdBackupSchedule): boolean =>

@@ -41,3 +41,10 @@ export const otherSideOf = (cluster: EtcdCluster): string | undefined =>
 
 export const isPrimary = (cluster: EtcdCluster): boolean =>
   cluster.spec.pair?.primary === sideOf(cluster);
+
+/** Ends a sentence of advice. A side that serves and is not the primary would hand over at the next chance. */
+export function howToConsent(action: PairAction, cluster: EtcdCluster): string {
+  const primary = action === "follow" ? otherSideOf(cluster) : sideOf(cluster);
+  const also = cluster.spec.pair?.primary === primary ? "" : ` and spec.pair.primary to ${primary}`;
+  return `set spec.pair.consent to ${consentFor(action, cluster)}${also}`;
+}

@@ -71,7 +71,9 @@ export function selectedMember(service: Service | undefined): string | undefined
 /** Clients must not reach the seed of spec.bootstrap.restore before it is validated. */
 function servedToken({ spec, status = {} }: EtcdCluster): string {
   const isUnproven = status.seed !== undefined && status.clusterID === undefined;
-  return isUnproven && spec.bootstrap?.restore ? noMember : (status.clusterToken ?? "");
+  return isUnproven && (spec.pair ?? spec.bootstrap?.restore)
+    ? noMember
+    : (status.clusterToken ?? "");
 }
 
 /** `member` is ignored for the client Service. */

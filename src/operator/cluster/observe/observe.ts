@@ -24,6 +24,7 @@ import {
   labelCluster,
   labelDetached,
   labelLost,
+  lookUpJobName,
   lostDefaults,
   memberHost,
   mergeRecords,
@@ -161,7 +162,7 @@ export async function observe(
       ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
       import: imported,
-      lookUpJob: cluster.status?.clusterID ? undefined : await observeLookUp(cluster, c),
+      lookUpJob: (await mayLookUp(cluster, c)) ? await observeLookUp(cluster, c) : undefined,
       handover: await observeHandover(cluster, present, endpoints, c),
       quotas: await observeQuotas(cluster, present, endpoints, c),
       lastBackup: await observeLastBackup(cluster, c),
@@ -172,6 +173,18 @@ export async function observe(
       ...hashes,
     },
   };
+}
+
+/** A formed side of a pair looks for its successor. While it is idle, the cache shows that it has no such Job. */
+async function mayLookUp(
+  cluster: EtcdCluster,
+  { reader, signal }: ObserveContext,
+): Promise<boolean> {
+  const { metadata, spec, status } = cluster;
+  if (status?.clusterID === undefined) return true;
+  if (spec.pair === undefined) return false;
+  const job = reader.get(resources.jobs, metadata.namespace, lookUpJobName(cluster), signal);
+  return (await orUndefined(job)) !== undefined;
 }
 
 /** Reads the log of the Job that restores a backup or follows an archive. */

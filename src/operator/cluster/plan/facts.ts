@@ -17,6 +17,7 @@ import type {
   ObservedVolume,
   OldMember,
 } from "../observe/types.ts";
+import { withPairSteps } from "./handover/pair-steps.ts";
 import { volumeLoss } from "./loss.ts";
 import { restartsForSize } from "./sizes/restarts.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
@@ -47,7 +48,8 @@ export interface Facts {
   readonly digest: string;
 }
 
-export function gatherFacts(observed: Observed, context: PlanContext): Facts {
+export function gatherFacts(seen: Observed, context: PlanContext): Facts {
+  const observed = withPairSteps(seen);
   const { cluster } = observed;
   const members = withRequestedRestarts(observed, context.now);
   const peers = observed.live?.peers ?? [];

@@ -11,6 +11,7 @@ import { baseObjects, conflicts } from "./base.ts";
 import { type Facts, gatherFacts, isHealthy, stopPlan, waitPlan } from "./facts.ts";
 import { handover, keepClosed } from "./handover/close.ts";
 import { demotion } from "./handover/demotion.ts";
+import { awaitSuccessor, pairStart } from "./handover/pair.ts";
 import { handoverWait } from "./handover/report.ts";
 import { checkImport, removePeerCheck } from "./import/check.ts";
 import { importLearner } from "./import/follow.ts";
@@ -91,6 +92,7 @@ const sharedObjects = [
 const requestsAndIncarnations = [
   requestedRestart,
   requestedLeaderChange,
+  awaitSuccessor,
   handover,
   demotion,
   hibernation,
@@ -207,6 +209,7 @@ function both(transition: Plan, present: Plan): Plan {
 function firstSeed(f: Facts): Plan | undefined {
   if (hasFormed(f.status)) return undefined;
   return (
+    pairStart(f) ??
     checkImport(f) ??
     bootstrapSource(f) ??
     bootstrapFilled(f) ??

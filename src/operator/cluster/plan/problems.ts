@@ -26,6 +26,7 @@ import {
   staysDown,
 } from "./facts.ts";
 import { superseded } from "./handover/demotion.ts";
+import { pairProblem } from "./handover/pair.ts";
 import { handoverProblem } from "./handover/report.ts";
 import { lossOf } from "./loss.ts";
 import { behindProblem } from "./members/behind.ts";
@@ -55,7 +56,13 @@ const asWarning = (found: FoundProblem | undefined): FoundProblem | undefined =>
   found && { ...found, severity: "Warning" };
 
 /** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
-const causeChecks: readonly Check[] = [podTrouble, oomKill, behindProblem, handoverProblem];
+const causeChecks: readonly Check[] = [
+  podTrouble,
+  oomKill,
+  behindProblem,
+  pairProblem,
+  handoverProblem,
+];
 
 /** These need a formed cluster and its member list. */
 const servingChecks: readonly Check[] = [

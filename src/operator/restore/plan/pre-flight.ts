@@ -160,11 +160,14 @@ export function rival(
   if (t?.request === requestOf(restore)) return undefined;
   if (t !== undefined && !isOver(t))
     return waitFor(`${t.kind.toLowerCase()} ${t.request}`, t.phase);
-  return isSearching(cluster) ? waitFor("spec.bootstrap.restore", "PreFlight") : undefined;
+  return isSearching(cluster)
+    ? waitFor(cluster.spec.pair ? "spec.pair" : "spec.bootstrap.restore", "PreFlight")
+    : undefined;
 }
 
 /** Whether a new cluster has yet to choose between its newest backup and an empty start. */
 function isSearching({ spec, status = {} }: EtcdCluster): boolean {
+  if (spec.pair !== undefined && status.pair?.start === undefined) return !hasFormed(status);
   if (spec.bootstrap?.restore?.ifNoBackup !== "StartEmpty") return false;
   return !hasFormed(status) && status.startedEmpty === undefined;
 }

@@ -28,9 +28,9 @@ const component = "handover-job";
 export const handoverJobName = ({ metadata }: EtcdCluster): string => `${metadata.name}-handover`;
 
 /** The command of `quoin backup` for this phase, and its own flags. */
-export const handoverCommand = ({ phase, id, standby }: ClusterHandover): string[] =>
+export const handoverCommand = ({ phase, id, standby, ifVoided }: ClusterHandover): string[] =>
   phase === "Reopening"
-    ? ["reopen", ...flagsOf({ id })]
+    ? ["reopen", ...flagsOf({ id }), ...(ifVoided ? ["--if-voided"] : [])]
     : ["hand-over", ...flagsOf({ id, standby })];
 
 interface HandoverOrder {

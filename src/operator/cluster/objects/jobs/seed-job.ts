@@ -12,6 +12,7 @@ import {
   type Job,
   type LatchedRestore,
   type RestoreSettings,
+  sideOf,
   targetOf,
   type V1EnvVar,
   type V1PodSpec,
@@ -101,8 +102,14 @@ export function seedJobDigest(
 ): string {
   const digest = jobDigest(cluster, defaultImage);
   const standby = standbyOf(source);
-  return standby === undefined ? digest : digestOf({ digest, standby, loginVersion });
+  return standby === undefined
+    ? digest
+    : digestOf({ digest, standby, loginVersion, ...pairFlags(cluster) });
 }
+
+/** A standby's --cluster names its source, so the other side is the standby itself. */
+const pairFlags = (cluster: EtcdCluster): { otherSide?: string } =>
+  cluster.spec.pair ? { otherSide: sideOf(cluster) } : {};
 
 /** Identifies spec.bootstrap.restore in status.transition. It changes with every field but those of `standby`. */
 export const bootstrapRequest = (restore: BootstrapRestore): string =>
@@ -254,7 +261,7 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
     case "init":
       return ["util", "init", ...identity];
     case "restore":
-      return ["backup", ...restoreArgs(source.restore), ...identity];
+      return ["backup", ...restoreArgs(cluster, source.restore), ...identity];
     case "pull": {
       const endpoints = `--endpoints=${source.endpoints.join(",")}`;
       return ["backup", "pull", endpoints, ...bumpArgs(source.bump), ...identity];
@@ -274,12 +281,12 @@ const bumpArgs = (bump: number): string[] => [
   ...(bump > 0 ? ["--mark-compacted"] : []),
 ];
 
-function restoreArgs(restore: LatchedRestore): string[] {
+function restoreArgs(owner: EtcdCluster, restore: LatchedRestore): string[] {
   const { source, standby } = restore;
   const { key, checksum, cluster, lineage } = source.location;
   const promoteFile = `${promotion.dir}/${promotion.file}`;
   const choice = standby
-    ? flagsOf({ cluster, lineage, history: source.history, promoteFile })
+    ? flagsOf({ cluster, lineage, history: source.history, promoteFile, ...pairFlags(owner) })
     : flagsOf({ key, checksum, ...targetOf(source) });
   return [
     standby ? "standby" : "restore",

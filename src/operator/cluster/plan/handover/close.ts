@@ -5,6 +5,7 @@
 
 import {
   type ClusterHandover,
+  consentsTo,
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
@@ -29,7 +30,8 @@ const reasonIn = ({ phase }: Pick<ClusterHandover, "phase">) =>
 
 /** `why` also becomes the message of a handover that has ended without closing the cluster. */
 function enter(f: Facts, next: Omit<ClusterHandover, "since">, why: string): Plan {
-  const { message: _, ...kept } = next;
+  const { message: _, ifVoided, ...rest } = next;
+  const kept = { ...rest, ...(ifVoided && next.phase === "Reopening" && { ifVoided }) };
   const hasEnded = next.phase === "Withdrawn" || next.phase === "Failed";
   const handover = { ...kept, since: f.context.now, ...(hasEnded && { message: why }) };
   const set = { handover, ...markUsed(f, next.id) };
@@ -45,7 +47,8 @@ export function handover(f: Facts): Plan | undefined {
 export function keepClosed(f: Facts): Plan | undefined {
   const { transition, handover: h } = f.status;
   const isRecovered = transition?.kind === "Recovery" && transition.phase === "Growing";
-  if (!isRecovered || (h?.phase !== "Closed" && h?.phase !== "HandedOver")) return undefined;
+  const staysClosed = h?.phase === "Closed" || h?.phase === "HandedOver" || h?.ifVoided === true;
+  if (!isRecovered || !staysClosed) return undefined;
   const { record } = f.observed.handover ?? {};
   const { live } = f.observed;
   if (live === undefined || record?.phase === "Closed") return undefined;
@@ -87,6 +90,8 @@ function followJob(f: Facts): Plan | undefined {
   const { record, logged } = f.observed.handover ?? {};
   const { report } = job;
   const result = report?.outcome === "Succeeded" ? report.handover : undefined;
+  if ((h.phase === "Closed" || h.ifVoided) && result?.outcome === "Taken")
+    return enter(f, { ...h, phase: "HandedOver", stored: true }, `${h.standby} has taken over`);
   if (h.phase === "Reopening") {
     if (result === undefined || record === undefined || record.phase === "Closed") return undefined;
     // The members may have closed and reopened between two looks.
@@ -96,8 +101,8 @@ function followJob(f: Facts): Plan | undefined {
       : "voided before it closed the cluster";
     return enter(f, { ...h, phase: "Reopened", bumped, ...(bumped && { revision }) }, why);
   }
-  if (h.phase === "Closed" && result?.outcome === "Taken")
-    return enter(f, { ...h, phase: "HandedOver", stored: true }, `${h.standby} has taken over`);
+  if (h.phase === "Closed" && f.cluster.spec.pair && hasReason(report, "HandoverUsed"))
+    return enter(f, { ...h, phase: "Reopening", ifVoided: true }, "nobody can take it any more");
   if (h.phase !== "Preparing") return undefined;
   if (record !== undefined) {
     const isOver = report && (report.outcome === "Succeeded" || hasReason(report, "HandoverUsed"));
@@ -129,8 +134,14 @@ function followSpec(f: Facts): Plan | undefined {
   if (h !== undefined && isHandingOver(f.cluster)) {
     if (isWithdrawn(f) && !job?.controlled && record !== undefined)
       return enter(f, { ...h, phase: "Withdrawn" }, "withdrawn before it closed the cluster");
-    if (asked?.id !== h.id || asked.reopen !== true || h.phase === "Reopening") return undefined;
-    return enter(f, { ...h, phase: "Reopening" }, "voiding it, so that the cluster serves");
+    if (asked?.id !== h.id || asked.reopen !== true) return undefined;
+    const ifVoided = f.cluster.spec.pair !== undefined && !consentsTo("reopen", f.cluster);
+    if (h.phase === "Reopening" && (ifVoided || !h.ifVoided)) return undefined;
+    return enter(
+      f,
+      { ...h, phase: "Reopening", ifVoided },
+      "voiding it, so that the cluster serves",
+    );
   }
   if (asked === undefined || newHandover(f) === undefined) return undefined;
   const { id, standby, scheduleRef } = asked;

@@ -254,6 +254,8 @@ function startAnew(f: Facts, d: Demotion): Plan {
     lineage: token,
     seed: member,
     ...(step?.kind === "latch" && step.set),
+    pair:
+      f.cluster.spec.pair && (isHandedOver(f.cluster) ? { start: "Standby" } : { yields: true }),
     ...(isHandedOver(f.cluster)
       ? { handedOverToken: f.status.clusterToken }
       : { abandoned: abandoned(f, d) }),

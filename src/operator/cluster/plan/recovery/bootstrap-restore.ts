@@ -8,6 +8,7 @@ import {
   conditionOf,
   droppedSetting,
   hasTarget,
+  type Job,
   type ResolvedSource,
   type SourceLocation,
   type Transition,
@@ -24,7 +25,7 @@ import {
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import { markUsed } from "../handover/close.ts";
 import type { Plan } from "../types.ts";
-import { lookUp } from "./look-up.ts";
+import { lookUp, type NoBackup } from "./look-up.ts";
 import {
   beginTransition,
   expectationOf,
@@ -59,7 +60,8 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   }
   const seed = f.members.find((m) => m.name === f.status.seed);
   if (seed?.volume?.joinOrder !== undefined) return undefined;
-  const dropped = droppedSetting(f.cluster);
+  // The translation of spec.pair drops fields on purpose, and its definition has all of them.
+  const dropped = f.cluster.spec.pair ? undefined : droppedSetting(f.cluster);
   if (dropped !== undefined) return stopPlan("DefinitionOutdated", dropped, 5_000);
   const misuse = standbyMisuse(f);
   if (misuse !== undefined) return misuse;
@@ -131,15 +133,24 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
   if (result.kind === "found") {
     return withWarning(latchSource(f, restore, result.source, result.note), result.warning);
   }
-  const { kind, message, next } = result;
-  if (kind === "empty" && restore.ifNoBackup === "StartEmpty" && !hasTarget(restore.source)) {
+  if (
+    result.kind === "empty" &&
+    restore.ifNoBackup === "StartEmpty" &&
+    !hasTarget(restore.source)
+  ) {
     const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };
     const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
     const plan = stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
     const warning = warningOf(f.observed.lookUpJob?.report);
     return warning ? { ...plan, warning: { reason: "RestoreWarning", message: warning } } : plan;
   }
-  if (kind !== "running" && next === undefined) return sourceMissing(message);
+  return awaitLookUp(f, job, result);
+}
+
+/** Runs `job` again and again, and reports why it has found no backup. */
+export function awaitLookUp(f: Facts, job: Job, { kind, message, next }: NoBackup): Plan {
+  if (kind !== "running" && next === undefined)
+    return f.cluster.spec.pair ? stopPlan("RestoreSourceMissing", message) : sourceMissing(message);
   const work =
     next === "create"
       ? stepPlan({ kind: "create", object: job }, "Restoring", message)
@@ -154,7 +165,7 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
     : work;
 }
 
-function removeLookUp(f: Facts): Plan | undefined {
+export function removeLookUp(f: Facts): Plan | undefined {
   const job = f.observed.lookUpJob;
   if (job === undefined || job.deleting) return undefined;
   return stepPlan(deleteStep("Job", job.name, job.uid), "CleaningUp", `deleting Job ${job.name}`);

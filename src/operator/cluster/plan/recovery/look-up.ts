@@ -16,12 +16,13 @@ import type { Resolution } from "../../observe/recovery/source.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
 import { isTransient, warningOf } from "./phases.ts";
 
-interface NoBackup {
+export interface NoBackup {
   /**
    * `running` has no result yet. `troubled` has a fault that may pass, and `failed` one that does not
-   * pass by itself. Only `empty` proves that the storage has nothing of the cluster.
+   * pass by itself. Only `empty` proves that the storage has nothing of the cluster. `follow` makes
+   * it the standby of its pair.
    */
-  readonly kind: "running" | "troubled" | "failed" | "empty";
+  readonly kind: "running" | "troubled" | "failed" | "empty" | "follow";
   /** Without a full stop. */
   readonly message: string;
   /** What to do with the Job in order to look again. */
@@ -67,6 +68,7 @@ export function lookUp(search: BackupSearch, wanted: Job, job: ObservedLookUp | 
     if (isOld) return { ...running, next: "delete" };
     return { kind: "empty", message: `NoVerifiedBackup: ${withoutStop(report.message)}` };
   }
+  if (report?.follows === true) return { kind: "follow", message: withoutStop(report.message) };
   if (report?.outcome === "Failed") {
     const kind = state === "running" && isTransient(report) ? "troubled" : "failed";
     return { kind, message: failureText(report, wanted), next };

@@ -1,0 +1,139 @@
+/** Asks the storage which side of a pair may serve. See src/operator/cluster/DESIGN.md#pairs. */
+
+import { neededRelease } from "../../../../backup/index.ts";
+import {
+  consentsTo,
+  type EtcdBackupSchedule,
+  hasFormed,
+  hasReason,
+  howToConsent,
+  isHandedOver,
+  isPrimary,
+  type Job,
+  otherSideOf,
+  type PairStatus,
+  type Problem,
+  sideOf,
+} from "../../../types/index.ts";
+import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
+import { type Facts, stepPlan, stopPlan } from "../facts.ts";
+import {
+  awaitLookUp,
+  bootstrapTransition,
+  latchSource,
+  removeLookUp,
+} from "../recovery/bootstrap-restore.ts";
+import { type LookUp, lookUp, type NoBackup } from "../recovery/look-up.ts";
+import { withWarning } from "../recovery/phases.ts";
+import type { Plan } from "../types.ts";
+import { pairRestore, pairSchedule, takeOverRefusal } from "./pair-steps.ts";
+
+/** The flags that only a side without members gives to its look-up. */
+function choiceFlags({ cluster, status }: Facts): string[] {
+  if (hasFormed(status)) return [];
+  if (consentsTo("force", cluster) && !status.pair?.yields) return ["--keep=own"];
+  if (consentsTo("follow", cluster) || status.pair?.yields) return ["--keep=other"];
+  // Two sides begin only if their manifests differ in both fields.
+  const isFirst = cluster.spec.pair?.sides[0] === sideOf(cluster);
+  return isFirst && isPrimary(cluster) ? ["--may-begin"] : [];
+}
+
+function askStorage(f: Facts, schedule: EtcdBackupSchedule): { job: Job; result: LookUp } {
+  const { cluster } = f;
+  const { source, ...reader } = pairRestore(cluster, schedule);
+  const names = flagsOf({ cluster: sideOf(cluster), otherSide: otherSideOf(cluster) });
+  const command = ["newest", ...names, ...choiceFlags(f)];
+  const search = { ...reader, storage: source.location, command };
+  const job = buildLookUpJob(cluster, cluster, search, f.context.defaultImage);
+  const result = lookUp(search, job, f.observed.lookUpJob);
+  const { report } = f.observed.lookUpJob ?? {};
+  const needed = result.kind === "failed" && report && neededRelease(report, "pair");
+  if (!needed) return { job, result };
+  const message = `set spec.version or spec.image to ${needed}: the cluster's image is too old for spec.pair`;
+  return { job, result: { ...result, message } };
+}
+
+/** A restore, an import or a takeover that began before the cluster had spec.pair goes on. */
+function needsStart(f: Facts): boolean {
+  const seed = f.members.find((m) => m.name === f.status.seed);
+  if (f.cluster.spec.pair === undefined || f.status.pair?.start === "New") return false;
+  if (seed?.volume?.joinOrder !== undefined || f.status.import !== undefined) return false;
+  const t = f.status.transition;
+  return f.status.pair !== undefined || t === undefined || t.restore?.standby !== undefined;
+}
+
+/** Latches how a side without members begins. No seed is filled before that. */
+export function pairStart(f: Facts): Plan | undefined {
+  if (!needsStart(f)) return undefined;
+  const schedule = pairSchedule(f.observed);
+  if (typeof schedule === "string") return stopPlan("RestoreSourceMissing", schedule);
+  const restore = pairRestore(f.cluster, schedule);
+  const isRestoring = bootstrapTransition(f)?.request === bootstrapRequest(restore);
+  if (f.status.pair?.start === "Standby" || isRestoring) return undefined;
+  const { job, result } = askStorage(f, schedule);
+  if (result.kind === "found") {
+    const plan = latchSource(f, restore, result.source, result.note);
+    return withStart(withWarning(plan, result.warning), "Restore");
+  }
+  if (result.kind === "follow") {
+    const following = pairRestore(f.cluster, schedule, {});
+    return withStart(latchSource(f, following, following.source, result.message), "Standby");
+  }
+  if (result.kind !== "empty")
+    return awaitLookUp(f, job, { ...result, message: withAdvice(f, result) });
+  const step = { kind: "latch", set: { transition: undefined } } as const;
+  const why = "the storage has nothing of either side, so this side begins";
+  return withStart(stepPlan(step, "Bootstrapping", why), "New");
+}
+
+function withStart(plan: Plan, start: NonNullable<PairStatus["start"]>): Plan {
+  const set = { ...(plan.step?.kind === "latch" && plan.step.set), pair: { start } };
+  return { ...plan, step: { kind: "latch", set: { ...set, startedEmpty: undefined } } };
+}
+
+function withAdvice(f: Facts, { kind, message }: NoBackup): string {
+  const { report } = f.observed.lookUpJob ?? {};
+  const [other, force] = [otherSideOf(f.cluster), howToConsent("force", f.cluster)];
+  if (kind === "running") return `${message}. If ${other} serves, it waits for that side's base`;
+  if (hasReason(report, "OtherSideSilent"))
+    return `${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
+  if (hasReason(report, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
+    return `${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
+  if (!hasReason(report, "SidesDiverged")) return message;
+  return `${message}. If the clients use ${other}, ${howToConsent("follow", f.cluster)}. Otherwise stop that side, and ${force}`;
+}
+
+/** The look-up of a side that has handed over, until it becomes the standby. */
+function successorLookUp(f: Facts): ReturnType<typeof askStorage> | undefined {
+  const schedule = f.cluster.spec.pair && pairSchedule(f.observed);
+  const isWaiting = isHandedOver(f.cluster) && f.status.demotion === undefined;
+  return isWaiting && typeof schedule === "object" ? askStorage(f, schedule) : undefined;
+}
+
+/** It only takes steps, so that repairs go on. It removes every other look-up of a formed cluster, whose answer would be stale. */
+export function awaitSuccessor(f: Facts): Plan | undefined {
+  if (f.status.clusterID === undefined) return undefined;
+  const { job, result } = successorLookUp(f) ?? {};
+  const next = result && "next" in result ? result.next : undefined;
+  if (job === undefined || next === "delete") return removeLookUp(f);
+  const message = `looking for the first base of ${otherSideOf(f.cluster)}`;
+  return next && stepPlan({ kind: "create", object: job }, "HandingOver", message);
+}
+
+/** What keeps spec.pair from being carried out, apart from the first look-up. */
+export function pairProblem(f: Facts): Problem | undefined {
+  if (f.cluster.spec.pair === undefined) return undefined;
+  const blocked = (message: string | undefined): Problem | undefined =>
+    message === undefined ? undefined : { reason: "HandoverBlocked", message };
+  const schedule = pairSchedule(f.observed);
+  if (typeof schedule === "string") return hasFormed(f.status) ? blocked(schedule) : undefined;
+  if (f.status.standby !== undefined && isPrimary(f.cluster))
+    return blocked(takeOverRefusal(f.cluster, schedule));
+  const { result } = successorLookUp(f) ?? {};
+  if (result === undefined || result.kind === "running" || result.kind === "follow")
+    return undefined;
+  const other = otherSideOf(f.cluster);
+  const why = result.kind === "found" ? "The newest data is this side's" : result.message;
+  const message = `check ${other} and its schedule: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${howToConsent("reopen", f.cluster)}`;
+  return { reason: "NobodyServes", message };
+}
