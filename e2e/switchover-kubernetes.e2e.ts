@@ -1,15 +1,18 @@
 // A real kube-apiserver keeps its data behind one address, and goes through switchovers without a restart.
+// On the way, the plugin gives the two clusters spec.pair.
 
+import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { writePair, writeText } from "../rigs/certificates.ts";
 import { admin, startApiServer } from "../rigs/kube/api-server.ts";
+import { Client } from "../src/client/index.ts";
 import { Churn } from "./kubernetes/churn.ts";
 import { History } from "./kubernetes/history.ts";
 import { configMaps, createNamespace, makeConfigMap, namespace } from "./kubernetes/story.ts";
 import { on, until } from "./rig/index.ts";
-import { patienceSeconds } from "./switchover/two-sites.ts";
+import { backupsOf, patienceSeconds, plugin } from "./switchover/two-sites.ts";
 import { useSites } from "./switchover/use-sites.ts";
 
 const sites = useSites("north", "south", "store", 1);
@@ -36,13 +39,39 @@ test(
     };
 
     await moreWrites();
-    for (const _ of ["there", "back"]) {
+    t.diagnostic(await sites.switchOverWithoutPair());
+    await moreWrites();
+    for (const _ of ["adds spec.pair beside the earlier fields", "changes its primary"]) {
       t.diagnostic(await sites.switchOver());
+      const { serving, standby } = sites;
+      for (const side of [serving, standby]) {
+        assert.equal((await side.get()).spec.pair?.primary, `${serving.namespace}/${serving.name}`);
+      }
       await moreWrites();
     }
     t.diagnostic(await churn.finish());
     await history.reaches(Math.max(...acknowledged));
     history.assertWhole(acknowledged);
     t.diagnostic(history.summary);
+  }),
+);
+
+test(
+  "after a forced promotion in a pair, the plugin makes the old source a standby",
+  on(sites.standby, async () => {
+    const { serving: old, standby: promoted } = sites;
+    await sites.isReady();
+    await plugin(promoted, "promote", promoted.name, "--force", "--wait");
+    using client = new Client(sites.access);
+    const { header } = await client.kv.put("abandoned", "yes");
+    await backupsOf(promoted).archived("all");
+    // A source that returns starts its archiver again.
+    await old.kubectl("delete", "pod", (await backupsOf(old).archiver("all")).metadata.name);
+    await old.reaches("Superseded", "True");
+    await sites.moveClients();
+    assert.match(await plugin(old, "switchover", old.name, "--apply"), /ABANDONED WRITES/);
+    // The API server's leases may have expired after that write.
+    assert.ok(((await old.get()).status?.abandoned?.toRevision ?? 0) >= (header?.revision ?? 1));
+    await sites.isReady();
   }),
 );

@@ -164,12 +164,24 @@ export class TwoSites implements AsyncDisposable {
     return text;
   }
 
+  /** Uses spec.handover and its like, because neither of these two runs adds spec.pair. */
+  async switchOverWithoutPair(): Promise<string> {
+    const { serving: from, standby: to } = this;
+    const closing = await this.switchOver("--keep-closed");
+    const flags = [`--to=${pathOf(to)}`, `--timeout=${patienceSeconds}s`, "--apply"];
+    const text = closing + (await plugin(from, "switchover", from.name, ...flags));
+    assert.equal((await from.get()).spec.pair, undefined, text);
+    return text;
+  }
+
   /** Then checks the acknowledged writes of this and of every earlier switchover. */
-  async switchOverUnderLoad(): Promise<{ text: string; pauseMs: number }> {
+  async switchOverUnderLoad(
+    run = (): Promise<string> => this.switchOver(),
+  ): Promise<{ text: string; pauseMs: number }> {
     await using writers = new Writers(this.access, `load-${this.#loads.length}/`);
     this.#loads.push(writers);
     await writers.progress(200, patienceSeconds);
-    const printed = await this.switchOver();
+    const printed = await run();
     await writers.progress(200, patienceSeconds);
     const text = printed + (await writers.stop());
     await this.assertNothingLost();

@@ -5,3 +5,4 @@ import "./platform/service.test.ts";
 import "./platform/domain.test.ts";
 import "./platform/security.test.ts";
 import "./platform/others.test.ts";
+import "./platform/pair-manifest.test.ts";

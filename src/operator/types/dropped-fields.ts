@@ -19,6 +19,8 @@ interface NewerField {
   readonly isIn?: (object: object) => boolean;
 }
 
+export const annotationPair = "quoin.dev/pair";
+
 const newerFields = {
   "spec.hibernation": { since: "0.2" },
   "spec.restart": { since: "0.2" },
@@ -43,7 +45,7 @@ const newerFields = {
   },
   "spec.storage.maxSize": { since: "0.8" },
   "spec.quotas": { since: "0.8" },
-  "spec.pair": { since: "0.12", annotation: "quoin.dev/pair" },
+  "spec.pair": { since: "0.12", annotation: annotationPair },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

@@ -1,8 +1,9 @@
 /** Formats what `kubectl quoin status` says about log archives and a standby. */
-import type {
-  ClusterStandby,
-  EtcdBackupSchedule,
-  EtcdCluster,
+import {
+  type ClusterStandby,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  isPrimary,
 } from "../../operator/types/index.ts";
 import { age, ago } from "./table.ts";
 
@@ -53,12 +54,20 @@ function sourceText(standby: ClusterStandby, nowMs: number): string {
   return isSourceAlive(standby, nowMs) ? `counts as alive until ${growsUntil}` : "not known now";
 }
 
-export function describeStandby({ spec, status }: EtcdCluster, nowMs: number): string {
+/** The handover that a standby's spec waits for, in words. */
+export function awaitedHandover(cluster: EtcdCluster): string | undefined {
+  if (cluster.spec.pair) return isPrimary(cluster) ? "a handover" : undefined;
+  const { takeOver } = cluster.spec.bootstrap?.restore?.standby ?? {};
+  return takeOver && `handover ${takeOver}`;
+}
+
+export function describeStandby(cluster: EtcdCluster, nowMs: number): string {
+  const { status } = cluster;
   if (status?.standby === undefined) return "";
   const { state, history, revision, replayedTime, lagSeconds, provenTime } = status.standby;
   const source = status.transition?.restore?.source.location.cluster ?? "its source";
   const position = `${replayedTime}, ${age(replayedTime, nowMs)} ago (revision ${revision} of history ${history})`;
-  const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
+  const awaited = awaitedHandover(cluster);
   const readiness = state === "AwaitingHandover" ? "; it is ready" : "";
   return [
     `STANDBY of ${source}: ${state}\n`,
@@ -66,6 +75,6 @@ export function describeStandby({ spec, status }: EtcdCluster, nowMs: number): s
     row("Lag", lagSeconds !== undefined && ago(lagSeconds)),
     row("Proven", provenTime ? `equal to the backup of ${provenTime}` : "nothing yet"),
     row("Source", sourceText(status.standby, nowMs)),
-    row("Takes over", takeOver && `when its source closes for handover ${takeOver}${readiness}`),
+    row("Takes over", awaited && `when its source closes for ${awaited}${readiness}`),
   ].join("");
 }

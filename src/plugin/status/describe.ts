@@ -11,7 +11,7 @@ import {
 } from "../../operator/types/index.ts";
 import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
-import { describeAbandoned, describeHandover } from "./handover.ts";
+import { describeAbandoned, describeHandover, describePair } from "./handover.ts";
 import { describeProblems, scheduleProblems } from "./problems.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
@@ -59,6 +59,7 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
     members(cluster),
     services(cluster),
     describeImport(cluster),
+    describePair(cluster),
     describeStandby(cluster, nowMs) || transition(cluster, nowMs),
     describeHandover(cluster, nowMs),
     describeAbandoned(cluster),

@@ -1,5 +1,13 @@
 /** Formats what `kubectl quoin status` and `plan` say about a handover and its aftermath. */
-import { conditionOf, type EtcdCluster, isClosed, runbookOf } from "../../operator/types/index.ts";
+import {
+  conditionOf,
+  type EtcdCluster,
+  isClosed,
+  isPrimary,
+  otherSideOf,
+  runbookOf,
+  sideOf,
+} from "../../operator/types/index.ts";
 import { row } from "./archive.ts";
 import { age } from "./table.ts";
 
@@ -15,11 +23,25 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   const follow = (successor: string): string =>
     `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
   if (cluster.status?.standby !== undefined) return [];
-  if (phase === "Preparing") return [`close once ${standby} is ready to take over`];
+  const agrees = cluster.spec.pair ? " names itself as the primary and" : "";
+  if (phase === "Preparing") return [`close once ${standby}${agrees} is ready to take over`];
   if (phase === "Closed") return [`stay closed until ${standby} takes over`];
   if (phase === "Reopening") return ["void the handover, and serve again"];
-  if (phase === "HandedOver") return [follow(standby)];
-  return isSuperseded(cluster) ? [follow("its successor")] : [];
+  const other = otherSideOf(cluster);
+  if (phase === "HandedOver") {
+    return [other ? `become a standby of ${other}, once that has stored a base` : follow(standby)];
+  }
+  return isSuperseded(cluster) ? [follow(other ?? "its successor")] : [];
+}
+
+export function describePair(cluster: EtcdCluster): string {
+  const { pair, handover } = cluster.spec;
+  if (pair === undefined) return "";
+  return [
+    `PAIR with ${otherSideOf(cluster)}\n`,
+    row("Primary", `${pair.primary}, as this side's spec says`),
+    row("No effect", handover && "spec.handover, because spec.pair replaces it"),
+  ].join("");
 }
 
 export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
@@ -32,6 +54,9 @@ export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
   if (now === undefined) return "";
   const { id, standby, phase, since, revision, stored, bumped, message } = now;
   const storage = stored || phase === "HandedOver" ? "has" : "does not yet have";
+  const wayBack = cluster.spec.pair
+    ? `set spec.pair.primary to ${sideOf(cluster)} on both sides`
+    : `${command(cluster)} --reopen`;
   return [
     `HANDOVER ${id}${standby ? ` to ${standby}` : ""}: ${phase}, for ${age(since, nowMs)}\n`,
     row(
@@ -41,7 +66,7 @@ export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
     row("Revision", revision !== undefined && `${revision}${bumped ? ", after a jump" : ""}`),
     row("Message", message),
     next,
-    row("To go back", isClosed(cluster) && `${command(cluster)} --reopen`),
+    row("To go back", isClosed(cluster) && !isPrimary(cluster) && wayBack),
   ].join("");
 }
 

@@ -26,6 +26,7 @@ import {
 } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
+import { awaitedHandover } from "./archive.ts";
 import { describeAbandoned, handoverWork } from "./handover.ts";
 import { age, indent, jsonLine, table } from "./table.ts";
 import { type Look, watch } from "./watch.ts";
@@ -150,8 +151,8 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   const stale = staleMembers(cluster, pods);
   const count = (n: number): string => `${n} ${n === 1 ? "member" : "members"}`;
   const isUnderWay = transition !== undefined && !isFinal(transition.phase);
-  const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
-  const start = takeOver === undefined ? "the promotion" : `handover ${takeOver}`;
+  const start =
+    awaitedHandover(cluster) ?? (spec.pair ? "a switchover or a promotion" : "the promotion");
   if (status.standby !== undefined) return [`after ${start}, start ${count(spec.replicas)}`];
   if (isImporting(cluster)) return [`finish the import, which is in phase ${status.import?.phase}`];
   return [

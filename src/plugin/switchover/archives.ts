@@ -98,3 +98,32 @@ export async function wayBack(sides: SwitchSides): Promise<RestoreSettings> {
     ...(job && { job }),
   };
 }
+
+const pairKey = (
+  { cluster }: SwitchSide,
+  { spec }: EtcdBackupSchedule,
+): BackupEncryption | undefined =>
+  spec.encryption?.identitySecretRef
+    ? spec.encryption
+    : cluster.spec.bootstrap?.restore?.encryption;
+
+/** With spec.pair, each side reads the other's archive with its own schedule. Throws a Refusal if it cannot. */
+export async function checkSharedArchive(sides: SwitchSides): Promise<void> {
+  const { from, to } = sides;
+  const ours = followedSchedule(sides) ?? nextSchedule({ from: to, to: from });
+  const theirs = nextSchedule(sides);
+  const { destination } = theirs.spec;
+  // The sides may reach one storage by different addresses.
+  const { standby, transition } = to.cluster.status ?? {};
+  const followed = (standby && transition?.restore?.source.location) ?? destination;
+  const isShared =
+    hasSameUri(ours.spec.destination, destination) && isSameStorage(destination, followed);
+  if (!isShared || destination.pvc !== undefined) {
+    throw new Refusal(
+      `give schedule ${ours.metadata.name} of ${from.title} and schedule ${theirs.metadata.name} of ${to.title} the same bucket and prefix: spec.pair needs one storage`,
+    );
+  }
+  await checkStorage(destination, to.context);
+  await keyFor(from, [pairKey(from, ours)], to, theirs);
+  await keyFor(to, [pairKey(to, theirs)], from, ours);
+}

@@ -4,7 +4,8 @@ import { annotationTargeted, type EtcdCluster, resources } from "../../operator/
 import { checkKept } from "../dropped-fields.ts";
 import { indent } from "../status/table.ts";
 import { followedSchedule, wayBack } from "./archives.ts";
-import { successorOf } from "./position.ts";
+import { disownPair } from "./ownership.ts";
+import { type SwitchStage, stageOf, successorOf } from "./position.ts";
 import type { SwitchSide, SwitchSides } from "./sides.ts";
 
 export interface SideChange {
@@ -16,14 +17,31 @@ export interface SideChange {
   readonly body: { readonly metadata?: object; readonly spec: object };
 }
 
-export const arm = ({ to }: SwitchSides, id: string): SideChange => ({
+export const changingStages = ["ARM", "HAND_OVER", "TURN_AROUND"] as const;
+
+type Step = (sides: SwitchSides) => SideChange[] | Promise<SideChange[]>;
+
+/** The fields that drive a switchover. `stageOf` throws a Refusal if none leads from the one to the other. */
+export interface SwitchWay extends Record<(typeof changingStages)[number], Step> {
+  readonly stageOf: (sides: SwitchSides) => SwitchStage;
+}
+
+/** For clusters without spec.pair. */
+export const byHandover = (id: string): SwitchWay => ({
+  stageOf: (sides) => stageOf(sides, id),
+  ARM: (sides) => [arm(sides, id)],
+  HAND_OVER: (sides) => [handOver(sides, id)],
+  TURN_AROUND: async (sides) => [await turnAround(sides)],
+});
+
+const arm = ({ to }: SwitchSides, id: string): SideChange => ({
   side: to,
   when: "first",
   done: `${to.title} is asked to await handover ${id}`,
   body: { spec: { bootstrap: { restore: { standby: { takeOver: id } } } } },
 });
 
-export function handOver(sides: SwitchSides, id: string): SideChange {
+function handOver(sides: SwitchSides, id: string): SideChange {
   const { from, to } = sides;
   const name = followedSchedule(sides)?.metadata.name;
   const handover = { id, standby: to.path, ...(name && { scheduleRef: { name } }) };
@@ -36,7 +54,7 @@ export function handOver(sides: SwitchSides, id: string): SideChange {
 }
 
 /** Throws a Refusal if the old source could not read the new one's archive. */
-export async function turnAround(sides: SwitchSides): Promise<SideChange> {
+async function turnAround(sides: SwitchSides): Promise<SideChange> {
   const { from, to } = sides;
   const { metadata, spec, status } = from.cluster;
   const { revisionBump } = spec.bootstrap?.restore ?? {};
@@ -87,6 +105,7 @@ export const setBy = ({ body }: SideChange): object =>
 export async function sendIfKept(change: SideChange): Promise<void> {
   checkKept(setBy(change), await send(change, "dryRun"));
   await send(change);
+  if ("pair" in change.body.spec) await disownPair(change.side.name, change.side.context);
 }
 
 export function send({ side, body }: SideChange, mode?: "dryRun"): Promise<EtcdCluster> {

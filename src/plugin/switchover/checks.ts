@@ -9,9 +9,10 @@ import { Refusal } from "../context.ts";
 import { doing } from "../spec-changes.ts";
 import { ago } from "../status/table.ts";
 import { operatorVersions } from "../status/version.ts";
-import { followedSchedule, keyFor, nextSchedule, wayBack } from "./archives.ts";
+import { checkSharedArchive, followedSchedule, keyFor, nextSchedule, wayBack } from "./archives.ts";
 import { type SideChange, send, setBy } from "./changes.ts";
 import { certificateFaults, userFaults } from "./clients.ts";
+import { byPair, hasPair } from "./pair.ts";
 import { isSpent, serves } from "./position.ts";
 import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
 
@@ -34,7 +35,7 @@ const checks = {
     passed: `schedule ${nextSchedule(sides).metadata.name} archives ${sides.to.title} once it serves`,
   }),
   "way-back": async (sides) => {
-    await wayBack(sides);
+    await (hasPair(sides) ? checkSharedArchive(sides) : wayBack(sides));
     return { passed: `${sides.from.title} has the Secrets to follow ${sides.to.title}` };
   },
   users: async (sides) => ({
@@ -95,7 +96,7 @@ async function standby(sides: SwitchSides): Promise<CheckResult> {
   if (spec.hibernation?.enabled) throw new Refusal(`remove spec.hibernation from ${to.title}`);
   // A standby may complain of a voided handover, which the new ID replaces.
   const { takeOver } = spec.bootstrap?.restore?.standby ?? {};
-  const isVoided = takeOver !== undefined && isSpent(sides, takeOver);
+  const isVoided = !spec.pair && takeOver !== undefined && isSpent(sides, takeOver);
   const follows = (state === "Following" || state === "AwaitingHandover") && problem === undefined;
   if (!follows && !isVoided) {
     throw new Refusal(`wait until ${to.title} follows its source: ${problem ?? doing(to.cluster)}`);
@@ -130,10 +131,10 @@ async function keys(sides: SwitchSides): Promise<CheckResult> {
 }
 
 /** Undefined for a tag that is no version, such as `latest`. */
-function isRecent(version: string | undefined): boolean | undefined {
+function isRecent(version: string | undefined, since: string): boolean | undefined {
   const release = /^v?(\d+\.\d+)/.exec(version ?? "")?.[1];
   if (release === undefined) return undefined;
-  return release.localeCompare(features.handover, "en", { numeric: true }) >= 0;
+  return release.localeCompare(since, "en", { numeric: true }) >= 0;
 }
 
 /** `versions` is empty if they cannot be read. `part` then ends with the cause. */
@@ -145,7 +146,18 @@ const readPart = (part: string, read: Promise<PartVersions[1]>): Promise<PartVer
     (error: unknown) => [`${part} (${messageOf(error)})`, []],
   );
 
-async function partsOf(side: SwitchSide): Promise<PartVersions[]> {
+const memberVersions = ({ cluster }: SwitchSide): PartVersions[1] =>
+  (cluster.status?.members ?? []).map((it) => it.version);
+
+const readParts = async ({ from, to }: SwitchSides): Promise<PartVersions[]> => [
+  ...(await partsOf(from, to)),
+  ...(await partsOf(to, from)),
+];
+
+const isKept = async (change: SideChange): Promise<boolean> =>
+  droppedFrom(setBy(change), await send(change, "dryRun")).length === 0;
+
+async function partsOf(side: SwitchSide, other: SwitchSide): Promise<PartVersions[]> {
   const { cluster, name, context, title } = side;
   // It is not known which of several operators serves this namespace.
   const only = operatorVersions(context, context.signal).then((all) =>
@@ -153,31 +165,55 @@ async function partsOf(side: SwitchSide): Promise<PartVersions[]> {
   );
   const operator = await readPart(`the operator of ${title}`, only);
   if (cluster.status?.standby === undefined) {
-    const members = cluster.status?.members ?? [];
-    return [operator, [`the members of ${title}`, members.map((it) => it.version)]];
+    return [operator, [`the members of ${title}`, memberVersions(side)]];
   }
+  // A tag such as `dev` names no version, but members that run this image in the same Kubernetes do.
+  const versionsOf = (image: string): PartVersions[1] =>
+    image === other.cluster.status?.image && side.kubeContext === other.kubeContext
+      ? memberVersions(other)
+      : [imageVersion(image)];
   const tags = readOwned<Pod>(resources.pods, name, context).then((pods) =>
     pods
       .filter((pod) => !isMemberPod(pod) && pod.status?.phase === "Running")
       .map((pod) => pod.spec?.containers.find((it) => it.name === containerName)?.image ?? "")
-      .map(imageVersion),
+      .flatMap(versionsOf),
   );
   return [operator, await readPart(`the image of ${title}`, tags)];
 }
 
 /** An unknown version passes, because a part that is too old never lets the source close. */
 async function versions(sides: SwitchSides, changes: readonly SideChange[]): Promise<CheckResult> {
-  const release = `Quoin ${features.handover} or later`;
-  const parts = [...(await partsOf(sides.from)), ...(await partsOf(sides.to))];
+  const usesPair = hasPair(sides) || changes.some(({ body }) => "pair" in body.spec);
+  const since = usesPair ? features.pair : features.handover;
+  const release = `Quoin ${since} or later`;
+  const parts = await readParts(sides);
   const faults = parts.flatMap(([part, all]) => {
-    const old = all.find((it) => isRecent(it) === false);
+    const old = all.find((it) => isRecent(it, since) === false);
     return old === undefined ? [] : `upgrade ${part} from ${old} to ${release}`;
   });
   for (const change of changes) {
-    if (droppedFrom(setBy(change), await send(change, "dryRun")).length === 0) continue;
+    if (await isKept(change)) continue;
     faults.push(`upgrade the definitions in the Kubernetes of ${change.side.title} to ${release}`);
   }
-  const unknown = parts.filter(([, all]) => !all.some(isRecent)).map(([part]) => part);
+  const unknown = parts
+    .filter(([, all]) => !all.some((it) => isRecent(it, since)))
+    .map(([part]) => part);
   const rest = unknown.length === 0 ? "" : `; not known of ${unknown.join(", ")}`;
   return { passed: release + rest, faults: [...new Set(faults)] };
+}
+
+/** Whether spec.pair is known to work for a source and a standby that lack it. In doubt, it is not. */
+export async function canBecomePair(sides: SwitchSides): Promise<boolean> {
+  if (sides.from.path === sides.to.path || followedSchedule(sides) === undefined) return false;
+  const knowsPair = ([, all]: PartVersions): boolean =>
+    all.length > 0 && all.every((it) => isRecent(it, features.pair));
+  if (!(await readParts(sides)).every(knowsPair)) return false;
+  try {
+    await checkSharedArchive(sides);
+    const changes = [...(await byPair.ARM(sides)), ...(await byPair.HAND_OVER(sides))];
+    return (await Promise.all(changes.map(isKept))).every(Boolean);
+  } catch (error) {
+    if (error instanceof Refusal || error instanceof KubeError) return false;
+    throw error;
+  }
 }

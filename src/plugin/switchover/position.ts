@@ -80,10 +80,7 @@ export function successorOf({ from, to }: SwitchSides): Successor | undefined {
 /** Throws a Refusal if no switchover leads from the one to the other. */
 export function stageOf(sides: SwitchSides, id: string): SwitchStage {
   const { from, to } = sides;
-  for (const { cluster, title } of [from, to]) {
-    if (!cluster.spec.paused) continue;
-    throw new Refusal(`remove spec.paused from ${title} first: the operator does not act on it`);
-  }
+  checkUnpaused(sides);
   if (standsBy(from.cluster)) return stageOfStandby(sides);
   if (standsBy(to.cluster)) return stageOfHandover(sides, id);
   const { handover } = from.cluster.status ?? {};
@@ -92,32 +89,47 @@ export function stageOf(sides: SwitchSides, id: string): SwitchStage {
     !isSpent(sides, id) &&
     (standbySpec(to.cluster)?.takeOver === id || hasTakenOver(to.cluster, id));
   const isForced = supersededAt(sides) !== undefined;
-  if (!hasTaken && !isForced && supersededAt({ ...sides, from: to, to: from }) !== undefined) {
-    throw new Refusal(
-      `${to.title} was superseded by ${from.title}, and must become its standby first: ${commandFor(to)} switchover ${to.name} --to=${from.path}`,
-    );
-  }
-  if (!hasTaken && !isForced) {
-    throw new Refusal(
-      `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded. To make its archiver look at once, delete the archiver's pod`,
-    );
-  }
+  if (!hasTaken && !isForced) throw refusalOfStranger(sides);
   if (!serves(to.cluster)) return "handingOver";
   const isKnown = isForced || handover?.phase === "HandedOver";
   return isKnown && isSettled(to) ? "TURN_AROUND" : "settling";
 }
 
-function stageOfStandby({ from, to }: SwitchSides): SwitchStage {
-  const { spec, status } = from.cluster;
-  const source = spec.bootstrap?.restore?.source.location?.cluster ?? from.path;
-  if (source !== to.path || standsBy(to.cluster)) {
-    throw new Refusal(
-      `${from.title} is a standby itself: name the cluster that serves, and its standby with --to`,
+export function checkUnpaused({ from, to }: SwitchSides): void {
+  for (const { cluster, title } of [from, to]) {
+    if (!cluster.spec.paused) continue;
+    throw new Refusal(`remove spec.paused from ${title} first: the operator does not act on it`);
+  }
+}
+
+/** Both sides have members, and nothing shows that `to` has replaced `from`. */
+export function refusalOfStranger(sides: SwitchSides): Refusal {
+  const { from, to } = sides;
+  if (supersededAt({ ...sides, from: to, to: from }) !== undefined) {
+    return new Refusal(
+      `${to.title} was superseded by ${from.title}, and must become its standby first: ${commandFor(to)} switchover ${to.name} --to=${from.path}`,
     );
   }
-  const state = isSeen(from.cluster) ? status?.standby?.state : undefined;
-  const follows = state === "Following" || state === "AwaitingHandover";
-  return follows && serves(to.cluster) ? "done" : "turning";
+  return new Refusal(
+    `${to.title} is no standby, and is not known to have taken over from ${from.title}. After a forced promotion, give it a schedule with the storage of ${from.title}, and wait until that has the condition Superseded. To make its archiver look at once, delete the archiver's pod`,
+  );
+}
+
+export const refusalOfStandby = ({ title }: SwitchSide): Refusal =>
+  new Refusal(
+    `${title} is a standby itself: name the cluster that serves, and its standby with --to`,
+  );
+
+export const awaitsHandover = (cluster: EtcdCluster): boolean =>
+  isSeen(cluster) && cluster.status?.standby?.state === "AwaitingHandover";
+
+export const follows = (cluster: EtcdCluster): boolean =>
+  awaitsHandover(cluster) || (isSeen(cluster) && cluster.status?.standby?.state === "Following");
+
+function stageOfStandby({ from, to }: SwitchSides): SwitchStage {
+  const source = from.cluster.spec.bootstrap?.restore?.source.location?.cluster ?? from.path;
+  if (source !== to.path || standsBy(to.cluster)) throw refusalOfStandby(from);
+  return follows(from.cluster) && serves(to.cluster) ? "done" : "turning";
 }
 
 function stageOfHandover(sides: SwitchSides, id: string): SwitchStage {
@@ -139,8 +151,7 @@ function stageOfHandover(sides: SwitchSides, id: string): SwitchStage {
   }
   if (takeOver !== id) return "ARM";
   if (spec.handover?.id === id || isClosed(from.cluster)) return "handingOver";
-  const isReady = isSeen(to.cluster) && to.cluster.status?.standby?.state === "AwaitingHandover";
-  return isReady ? "HAND_OVER" : "arming";
+  return awaitsHandover(to.cluster) ? "HAND_OVER" : "arming";
 }
 
 /** A schedule keeps the status of the cluster's earlier life, so only a later time counts. */
@@ -150,7 +161,7 @@ function archives({ cluster, schedules: [schedule] }: SwitchSide): boolean {
   return schedule === undefined || Date.parse(complete) >= Date.parse(since);
 }
 
-const isSettled = (to: SwitchSide): boolean =>
+export const isSettled = (to: SwitchSide): boolean =>
   isFinal(to.cluster.status?.transition?.phase ?? "Completed") && archives(to);
 
 const workOf = ({ title, cluster }: SwitchSide): string[] =>

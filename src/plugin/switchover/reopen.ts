@@ -1,23 +1,69 @@
-/** `kubectl quoin switchover --reopen`: gives the consent to void a handover and serve again. */
-import { type EtcdCluster, resources } from "../../operator/types/index.ts";
+/** `kubectl quoin switchover --reopen`: voids a handover, so that the source serves again. */
+import {
+  consentFor,
+  type EtcdCluster,
+  isClosed,
+  isHandedOver,
+  isHandingOver,
+  isPrimary,
+  otherSideOf,
+  resources,
+} from "../../operator/types/index.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { Refusal } from "../context.ts";
 import { follow, type Story } from "../follow.ts";
 import { doing, isSeen, problemOf } from "../spec-changes.ts";
 import { describeChange, type SideChange, sendIfKept } from "./changes.ts";
+import { leavingPage } from "./pair.ts";
 import { serves } from "./position.ts";
 import type { SwitchSide } from "./sides.ts";
+
+interface Reopening {
+  readonly change: SideChange;
+  /** What the dry run says about the change. */
+  readonly effect: string;
+  readonly end: Story<EtcdCluster>["end"];
+  /** What the user must do besides. */
+  readonly advice?: string;
+}
 
 /** It does not ask the standby, which may be out of reach. */
 export async function reopen(side: SwitchSide, line: CommandLine): Promise<number> {
   const { cluster, context, title } = side;
+  const { change, effect, end, advice = "" } = cluster.spec.pair ? ofPair(side) : ofHandover(side);
+  if (cluster.spec.paused) throw new Refusal(`remove spec.paused from ${title} first`);
+  if (!line.flags.apply) {
+    context.stdout(
+      `${describeChange(change)}\n${effect}\nThe revision of a closed cluster jumps, so clients list again.\n${advice}Nothing was changed. To consent, add --apply.\n`,
+    );
+    return 0;
+  }
+  await sendIfKept(change);
+  context.stdout(`${change.done}\n${advice}`);
+  const lines = (now: EtcdCluster): string[] => (end(now) ? [] : [doing(now), ...problemOf(now)]);
+  return follow(resources.etcdClusters, side.name, { end, lines }, line.timeoutMs, context);
+}
+
+const riskOf = ({ cluster, title }: SwitchSide, standby: string): string =>
+  isHandedOver(cluster)
+    ? `${standby} HAS TAKEN OVER. Stop it first, or both clusters take writes. Its writes never reach ${title}.`
+    : `If ${standby} takes over first, both clusters take writes.`;
+
+const reopenedText = (standby: string, bumped: boolean | undefined): string =>
+  bumped
+    ? `Reopened: The revision has jumped, because ${standby} may have taken over. Make sure that it serves no client`
+    : `Reopened: The revision goes on. Check that ${standby} has not taken over`;
+
+const endedPhases = ["Reopened", "Withdrawn", "Failed"];
+
+function ofHandover(side: SwitchSide): Reopening {
+  const { cluster, title } = side;
   const present = cluster.status?.handover;
-  const isUnderWay = present && !["Reopened", "Withdrawn", "Failed"].includes(present.phase);
-  const handover = isUnderWay ? present : cluster.spec.handover;
+  const handover =
+    present && !endedPhases.includes(present.phase) ? present : cluster.spec.handover;
   if (handover === undefined || cluster.status?.standby !== undefined) {
     throw new Refusal(`${title} is in no handover, so there is nothing to reopen`);
   }
-  if (cluster.spec.paused) throw new Refusal(`remove spec.paused from ${title} first`);
   const { id, standby = cluster.spec.handover?.standby ?? side.path } = handover;
   const change: SideChange = {
     side,
@@ -25,31 +71,58 @@ export async function reopen(side: SwitchSide, line: CommandLine): Promise<numbe
     done: `${title} is asked to void handover ${id} and to serve again`,
     body: { spec: { handover: { id, standby, reopen: true } } },
   };
-  if (!line.flags.apply) {
-    const risk =
-      present?.phase === "HandedOver"
-        ? `${standby} HAS TAKEN OVER. Stop it first, or both clusters take writes. Its writes never reach ${title}.`
-        : `If ${standby} takes over first, both clusters take writes.`;
-    context.stdout(
-      `${describeChange(change)}\n${risk}\nThe revision of a closed cluster jumps, so clients list again.\nNothing was changed. To consent, add --apply.\n`,
-    );
-    return 0;
-  }
-  await sendIfKept(change);
-  context.stdout(`${change.done}\n`);
-  return follow(resources.etcdClusters, side.name, story(id, standby), line.timeoutMs, context);
+  const end: Reopening["end"] = (now) => {
+    const { phase = "Withdrawn", bumped } =
+      now.status?.handover?.id === id ? now.status.handover : {};
+    if (!(endedPhases.includes(phase) && isSeen(now) && serves(now))) return undefined;
+    const joint = bumped ? ". If it is still a standby," : ", and";
+    return {
+      ok: true,
+      text: `${reopenedText(standby, bumped)}${joint} remove its standby.takeOver`,
+    };
+  };
+  return { change, end, effect: riskOf(side, standby) };
 }
 
-function story(id: string, standby: string): Story<EtcdCluster> {
-  const end: Story<EtcdCluster>["end"] = (cluster) => {
-    const { phase = "Withdrawn", bumped } =
-      cluster.status?.handover?.id === id ? cluster.status.handover : {};
-    const hasEnded = ["Reopened", "Withdrawn", "Failed"].includes(phase);
-    if (!(hasEnded && isSeen(cluster) && serves(cluster))) return undefined;
-    const text = bumped
-      ? `The revision has jumped, because ${standby} may have taken over. Make sure that it serves no client. If it is still a standby, remove its standby.takeOver`
-      : `The revision goes on. Check that ${standby} has not taken over, and remove its standby.takeOver`;
-    return { ok: true, text: `Reopened: ${text}` };
+/** A source that still serves needs no consent, so the storage decides, and no write can be lost. */
+function ofPair(side: SwitchSide): Reopening {
+  const { cluster, title, path } = side;
+  const other = otherSideOf(cluster) ?? path;
+  const isTurning = ({ status }: EtcdCluster): boolean =>
+    status?.clusterID === undefined || status.demotion !== undefined;
+  const wayBack = `To switch back, set spec.pair.primary to ${path} on both sides`;
+  if (isTurning(cluster)) {
+    throw new Refusal(
+      `${title} is or becomes a standby, so there is nothing to reopen. ${wayBack}`,
+    );
+  }
+  const phase = cluster.status?.handover?.phase;
+  if (isPrimary(cluster) && phase === undefined) {
+    const ignored = cluster.spec.handover
+      ? `. spec.handover has no effect beside spec.pair: see ${leavingPage}`
+      : "";
+    throw new Refusal(`${title} is in no handover, so there is nothing to reopen${ignored}`);
+  }
+  const consent = (isClosed(cluster) || phase === "Reopening") && consentFor("reopen", cluster);
+  const change: SideChange = {
+    side,
+    when: "to void the handover",
+    done: `${title} is asked to void the handover and to serve again`,
+    body: { spec: { pair: { primary: path, ...(consent && { consent }) } } },
   };
-  return { end, lines: (cluster) => (end(cluster) ? [] : [doing(cluster), ...problemOf(cluster)]) };
+  const end: Reopening["end"] = (now) => {
+    if (isTurning(now) || (!consent && isHandedOver(now))) {
+      return { ok: false, text: `${other} has taken over, and keeps the writes. ${wayBack}` };
+    }
+    if (isHandingOver(now) || !isSeen(now) || !serves(now)) return undefined;
+    return { ok: true, text: reopenedText(other, now.status?.handover?.bumped) };
+  };
+  return {
+    change,
+    end,
+    effect: consent
+      ? riskOf(side, other)
+      : `If ${other} takes over first, ${title} becomes its standby.`,
+    advice: `Set spec.pair.primary: ${path} on ${other} too, and in Git.\n`,
+  };
 }

@@ -19,8 +19,10 @@ export interface Site {
 
 export interface SwitchSide extends Site {
   readonly cluster: EtcdCluster;
-  /** Those that archive the cluster's log. */
+  /** Those that archive the cluster's log. The one that spec.pair names hides the others. */
   readonly schedules: readonly EtcdBackupSchedule[];
+  /** Several schedules have `continuous`, so the operator takes none by default. */
+  readonly needsScheduleRef: boolean;
   /** `<namespace>/<name>`, as the storage knows the cluster. Both sides may have the same. */
   readonly path: string;
   /** For messages. */
@@ -39,10 +41,14 @@ export async function readSide(site: Site): Promise<SwitchSide> {
     readCluster(name, context),
     readReferring<EtcdBackupSchedule>(resources.etcdBackupSchedules, name, context),
   ]);
-  const schedules = all.filter(({ spec }) => spec.continuous !== undefined && !spec.suspend);
+  const named = cluster.spec.pair?.scheduleRef?.name;
+  const continuous = all.filter(({ spec }) => spec.continuous !== undefined);
+  const schedules = continuous.filter(
+    ({ metadata, spec }) => !spec.suspend && (named === undefined || named === metadata.name),
+  );
   const path = `${context.namespace}/${name}`;
   const title = kubeContext === undefined ? path : `${path} in ${kubeContext}`;
-  return { ...site, cluster, schedules, path, title };
+  return { ...site, cluster, schedules, needsScheduleRef: continuous.length > 1, path, title };
 }
 
 export const readSecret = ({ context }: Site, name: string): Promise<Secret | undefined> =>

@@ -1,22 +1,30 @@
 /** `kubectl quoin switchover`: moves a cluster's work to its standby, and makes the cluster a standby. */
 import { UsageError } from "../../cli/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
-import { isClosed, progressSuffix } from "../../operator/types/index.ts";
+import {
+  isClosed,
+  isHandingOver,
+  otherSideOf,
+  progressSuffix,
+} from "../../operator/types/index.ts";
 import { pause } from "../../ports/index.ts";
 import { clusterPath } from "../backups/storage.ts";
+import { readCluster } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
 import { isPassing, Output } from "../follow.ts";
 import { describeAbandoned } from "../status/handover.ts";
 import {
-  arm,
+  byHandover,
+  changingStages,
   describeChange,
-  handOver,
   type SideChange,
+  type SwitchWay,
   sendIfKept,
-  turnAround,
 } from "./changes.ts";
-import { type CheckName, checkNames, runChecks } from "./checks.ts";
+import { type CheckName, canBecomePair, checkNames, runChecks } from "./checks.ts";
+import { disownPair } from "./ownership.ts";
+import { adviceForGit, byPair, hasPair, leavingPage, namesPrimary } from "./pair.ts";
 import { isBefore, openId, type SwitchStage, stageOf, supersededAt, waitsOf } from "./position.ts";
 import { reopen } from "./reopen.ts";
 import { commandFor, readSide, type Site, type SwitchSides } from "./sides.ts";
@@ -26,13 +34,13 @@ const lookEveryMs = 500;
 
 /** What stays the same during one run. */
 interface SwitchCourse {
+  /** Of the handover, unless the way is `byPair`. */
   readonly id: string;
+  readonly way: SwitchWay;
   /** The stage at which the command ends. */
   readonly goal: SwitchStage;
   readonly line: CommandLine;
 }
-
-const changesByStage = { ARM: arm, HAND_OVER: handOver, TURN_AROUND: turnAround };
 
 /** Changes nothing without --apply. */
 export async function switchover(line: CommandLine, context: CommandContext): Promise<number> {
@@ -49,13 +57,19 @@ export async function switchover(line: CommandLine, context: CommandContext): Pr
   if (unknown !== undefined) {
     throw new UsageError(`set --ignore to one of ${checkNames.join(", ")}; it is "${unknown}"`);
   }
-  const sides = await readSides(here, otherSite(line, context));
+  const sides = await readSides(here, await otherSite(line, context));
   if (sides.from.cluster.metadata.uid === sides.to.cluster.metadata.uid) {
     throw new Refusal(`name the standby with --to: both sides are ${sides.from.title}`);
   }
   const id = openId(sides) ?? nameOf(line.cluster, context.clock);
-  const course: SwitchCourse = { id, goal: flags["keep-closed"] ? "TURN_AROUND" : "done", line };
-  const stage = stageOf(sides, id);
+  const way = await chooseWay(sides, id, line);
+  const course: SwitchCourse = {
+    id,
+    way,
+    goal: flags["keep-closed"] ? "TURN_AROUND" : "done",
+    line,
+  };
+  const stage = way.stageOf(sides);
   const changes = await changesLeft(sides, stage, course);
   context.stdout(heading(sides, stage));
   const failed = await runChecks(
@@ -71,18 +85,37 @@ export async function switchover(line: CommandLine, context: CommandContext): Pr
     const ignoring = failed.map((it) => `--ignore=${it}`).join(" ");
     throw new Refusal(`nothing was changed. Mend what has failed, or accept it with ${ignoring}`);
   }
+  if (way === byPair && changes.length > 0) context.stdout(adviceForGit(sides));
   if (flags.apply) return run(sides, course);
   const rest = isBefore(stage, course.goal) ? "To go on, add --apply" : outcome(sides, stage);
   context.stdout(`Nothing was changed. ${rest}.\n`);
   return 0;
 }
 
-function otherSite({ cluster, flags }: CommandLine, context: CommandContext): Site {
+async function chooseWay(
+  sides: SwitchSides,
+  id: string,
+  { flags }: CommandLine,
+): Promise<SwitchWay> {
+  if (hasPair(sides)) {
+    if (!flags["keep-closed"]) return byPair;
+    throw new Refusal(
+      `remove --keep-closed: with spec.pair, ${sides.from.title} becomes the standby by itself, and keeps its old volumes. Nothing was changed. To do without spec.pair, which an earlier switchover may have added, see ${leavingPage}`,
+    );
+  }
+  const isAtRest = openId(sides) === undefined && stageOf(sides, id) === "ARM";
+  return isAtRest && !flags["keep-closed"] && (await canBecomePair(sides))
+    ? byPair
+    : byHandover(id);
+}
+
+async function otherSite({ cluster, flags }: CommandLine, context: CommandContext): Promise<Site> {
   const kubeContext = flags["to-context"];
-  if (flags.to === undefined && kubeContext === undefined) {
+  const named = flags.to ?? otherSideOf(await readCluster(cluster, context));
+  if (named === undefined && kubeContext === undefined) {
     throw new UsageError("name the standby with --to=NAMESPACE/NAME, --to-context=NAME or both");
   }
-  const path = clusterPath("--to", flags.to ?? cluster, context.namespace);
+  const path = clusterPath("--to", named ?? cluster, context.namespace);
   const [namespace = "", name = ""] = path.split("/");
   const api = kubeContext === undefined ? context.api : context.apiOf?.(kubeContext);
   if (api === undefined) throw new Refusal("--to-context needs a kubeconfig");
@@ -105,9 +138,9 @@ async function changesLeft(
   course: SwitchCourse,
 ): Promise<SideChange[]> {
   const changes: SideChange[] = [];
-  for (const [step, build] of Object.entries(changesByStage)) {
+  for (const step of changingStages) {
     try {
-      if (isAhead(step as SwitchStage, stage, course)) changes.push(await build(sides, course.id));
+      if (isAhead(step, stage, course)) changes.push(...(await course.way[step](sides)));
     } catch (error) {
       if (!(error instanceof Refusal || error instanceof KubeError)) throw error;
     }
@@ -141,10 +174,12 @@ async function run(first: SwitchSides, course: SwitchCourse): Promise<number> {
   const deadlineMs = clock.nowMs() + course.line.timeoutMs;
   using output = new Output(context);
   let sides = first;
+  const agreed = new Set<string>();
   while (!signal.aborted && clock.nowMs() < deadlineMs) {
     try {
       sides = await readSides(first.from, first.to);
-      if (await advance(sides, course, output)) return 0;
+      if (course.way === byPair) checkNotReverted(sides, agreed);
+      if (await advance(sides, course, output, agreed)) return 0;
     } catch (error) {
       if (!(error instanceof KubeError) || !isPassing(error)) throw error;
       output.line(`an API server failed, trying again: ${error.message}`);
@@ -154,28 +189,54 @@ async function run(first: SwitchSides, course: SwitchCourse): Promise<number> {
   const { from } = sides;
   output.line(`${signal.aborted ? "stopped" : "timed out"}; the operators finish the present step`);
   stdout("To go on, run the same command again.\n");
-  if (from.cluster.spec.handover?.id === course.id || isClosed(from.cluster)) {
+  if (from.cluster.spec.handover?.id === course.id || isHandingOver(from.cluster)) {
     stdout(`To go back: ${commandFor(from)} switchover ${from.name} --reopen\n`);
   }
   return 1;
 }
 
+/**
+ * A run names the primary once on each side, so that it never fights with Git or with --reopen.
+ * `agreed` has the paths of the sides that have named it during this run.
+ */
+function checkNotReverted({ from, to }: SwitchSides, agreed: Set<string>): void {
+  for (const side of [from, to]) {
+    if (namesPrimary(side, to)) agreed.add(side.path);
+    else if (agreed.has(side.path)) {
+      throw new Refusal(
+        `something has set pair.primary of ${side.title} back. If that was a sync, switch over by changing the field in Git. Otherwise give both sides the same value. To see which side serves: ${commandFor(from)} status ${from.name}`,
+      );
+    }
+  }
+}
+
 /** Takes the step that is due, and resolves to whether the goal is reached. */
-async function advance(sides: SwitchSides, course: SwitchCourse, output: Output): Promise<boolean> {
+async function advance(
+  sides: SwitchSides,
+  course: SwitchCourse,
+  output: Output,
+  agreed: Set<string>,
+): Promise<boolean> {
   const { from, to } = sides;
-  const stage = stageOf(sides, course.id);
-  if (stage === "settling" || stage === "TURN_AROUND") {
+  const stage = course.way.stageOf(sides);
+  const isPair = course.way === byPair;
+  // A pair turns around by itself, so it can pass those stages between two looks.
+  if (!isBefore(stage, "settling") && (isPair || isBefore(stage, "turning"))) {
     output.line(`MOVE THE CLIENTS NOW: ${to.title} serves`);
   }
   if (!isBefore(stage, course.goal)) {
+    // An earlier run may have ended between its patch and this.
+    if (isPair) await Promise.all([from, to].map((it) => disownPair(it.name, it.context)));
     output.line(`Done: ${outcome(sides, stage)}`);
     if (stage === "done") from.context.stdout(describeAbandoned(from.cluster));
     return true;
   }
   if (stage === "ARM" || stage === "HAND_OVER" || stage === "TURN_AROUND") {
-    const change = await changesByStage[stage](sides, course.id);
-    await sendIfKept(change);
-    output.line(change.done);
+    for (const change of await course.way[stage](sides)) {
+      await sendIfKept(change);
+      agreed.add(change.side.path);
+      output.line(change.done);
+    }
     return false;
   }
   const { progress } = (stage === "turning" ? from : to).cluster.status ?? {};

@@ -2,7 +2,14 @@
 import { generateIdentity } from "age-encryption";
 import { authority, leaf } from "../../../rigs/certificates.ts";
 import { type KubeApi, KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
-import type { EtcdCluster, KubeObject } from "../../../src/operator/types/index.ts";
+import {
+  consentsTo,
+  type EtcdCluster,
+  isHandedOver,
+  isPrimary,
+  type KubeObject,
+  otherSideOf,
+} from "../../../src/operator/types/index.ts";
 import { runPlugin } from "../../../src/plugin/index.ts";
 import type { Clock } from "../../../src/ports/index.ts";
 import { object, secret } from "../import/namespace.ts";
@@ -108,6 +115,22 @@ export class TestSite {
   }
 }
 
+/** What the spec asks for, with spec.pair in the terms of a handover. */
+function askedOf(cluster: EtcdCluster) {
+  const { spec, status } = cluster;
+  if (!spec.pair) return { ...spec.bootstrap?.restore?.standby, handover: spec.handover };
+  const reopen = isPrimary(cluster);
+  const turns = isHandedOver(cluster) || consentsTo("follow", cluster);
+  return {
+    takeOver: reopen ? "own" : undefined,
+    replaces: turns ? status?.clusterID : undefined,
+    handover:
+      reopen && !status?.handover
+        ? undefined
+        : { id: "own", standby: otherSideOf(cluster), reopen },
+  };
+}
+
 interface Run {
   readonly code: number;
   readonly text: string;
@@ -124,6 +147,7 @@ export class Sites {
   /** The next patch is stored, but its answer is lost. */
   losesAnswer = false;
   #ms = 0;
+  #version = "0.5.0";
 
   constructor(drNamespace = "dr") {
     this.dr = new TestSite(drNamespace, "b");
@@ -138,14 +162,32 @@ export class Sites {
     return new Date(startMs + this.#ms).toISOString();
   }
 
+  /** Gives every part a version that knows spec.pair. */
+  upgrade(): this {
+    this.#version = "0.12.0";
+    const labels = { "app.kubernetes.io/version": this.#version };
+    const spec = { containers: [{ name: "quoin", image: `quoin:${this.#version}` }] };
+    for (const site of [this.shop, this.dr]) {
+      site.edit("Deployment", "operator", { metadata: { labels } });
+      site.put(object("Pod", "seed", { spec, status: { phase: "Running" } }));
+    }
+    this.shop.setStatus({ members: [{ name: "m", version: this.#version }] });
+    return this;
+  }
+
   /** Lets the operator work until nothing is left. */
   settle(): void {
     for (let i = 0; i < 20; i++) this.#tick();
   }
 
   serve(site: TestSite): void {
-    const members = [{ name: "m", version: "0.5.0" }];
-    site.setStatus({ clusterID: `${this.#ms + 1}`, standby: null, members });
+    const members = [{ name: "m", version: this.#version }];
+    site.setStatus({
+      clusterID: `${this.#ms + 1}`,
+      clusterToken: `t${this.#ms}`,
+      standby: null,
+      members,
+    });
     this.show(site, "Stable");
   }
 
@@ -157,7 +199,10 @@ export class Sites {
   }
 
   #standBy(site: TestSite): void {
-    const restore = site.cluster.spec.bootstrap?.restore;
+    const cluster = otherSideOf(site.cluster);
+    const restore = cluster
+      ? { source: { location: { ...site.storage, cluster } }, encryption: site.key }
+      : site.cluster.spec.bootstrap?.restore;
     site.setStatus({ clusterID: null, members: null, handover: null, transition: null });
     site.setStatus({ standby: { state: "Loading" }, transition: { phase: "Restoring", restore } });
     this.show(site, "Standby");
@@ -171,8 +216,8 @@ export class Sites {
   /** Returns whether it has changed something. */
   #step(site: TestSite, other: TestSite): boolean {
     const before = JSON.stringify([site.cluster, site.find("EtcdBackupSchedule", "all")]);
-    const { metadata, spec, status = {} } = site.cluster;
-    const { replaces } = spec.bootstrap?.restore?.standby ?? {};
+    const { metadata, status = {} } = site.cluster;
+    const { replaces, handover } = askedOf(site.cluster);
     if (status.observedGeneration !== metadata.generation) {
       site.setStatus({ observedGeneration: metadata.generation });
     } else if (status.standby !== undefined) this.#follow(site, other);
@@ -180,7 +225,7 @@ export class Sites {
     else if (status.transition?.phase === "Growing") {
       site.setStatus({ transition: { phase: "Completed" } });
       this.show(site, "Stable");
-    } else if (spec.handover !== undefined) this.#handOver(site, other);
+    } else if (handover !== undefined) this.#handOver(site, other);
     else if (site.find("EtcdBackupSchedule", "all") !== undefined) {
       const completeTime = status.conditions?.[0]?.lastTransitionTime;
       site.setArchive({ history: `h${status.clusterID}`, completeTime });
@@ -189,7 +234,7 @@ export class Sites {
   }
 
   #follow(site: TestSite, source: TestSite): void {
-    const { takeOver } = site.cluster.spec.bootstrap?.restore?.standby ?? {};
+    const { takeOver } = askedOf(site.cluster);
     const { handover, clusterID } = source.cluster.status ?? {};
     if (handover?.phase === "Closed" && handover.id === takeOver) {
       site.setStatus({ transition: { phase: "Growing" }, usedHandovers: [`takeOver/${takeOver}`] });
@@ -202,7 +247,7 @@ export class Sites {
   }
 
   #handOver(site: TestSite, standby: TestSite): void {
-    const { id, standby: name, reopen } = site.cluster.spec.handover ?? {};
+    const { id, standby: name, reopen } = askedOf(site.cluster).handover ?? {};
     const present = site.cluster.status?.handover;
     const isTaken = standby.cluster.status?.standby === undefined;
     const enter = (phase: string, more = {}): void =>

@@ -1,0 +1,178 @@
+// Tests `kubectl quoin switchover` with spec.pair, and when it adds that field.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Sites } from "./sites.ts";
+
+const [shop, dr] = ["shop/orders", "dr/orders"];
+const sides = [shop, dr];
+const forth = "switchover orders --to=dr/orders";
+const schedule = ["EtcdBackupSchedule", "all"] as const;
+
+async function ends(sites: Sites, line: string, code = 0): Promise<string> {
+  const run = await sites.quoin(line);
+  assert.equal(run.code, code, run.text);
+  return run.text;
+}
+
+function paired(): Sites {
+  const sites = new Sites().upgrade();
+  for (const site of [sites.shop, sites.dr]) site.setSpec({ pair: { sides, primary: shop } });
+  sites.settle();
+  return sites;
+}
+
+async function stoppedAt(phase: string): Promise<Sites> {
+  const sites = paired();
+  sites.onPause = () => sites.shop.cluster.status?.handover?.phase === phase;
+  assert.match(await ends(sites, `${forth} --apply`, 1), /--reopen/);
+  sites.onPause = () => false;
+  return sites;
+}
+
+test("a pair needs no --to, and only its primary changes, first on the standby", async () => {
+  const sites = paired();
+  const dry = await ends(sites, "switchover orders");
+  assert.equal(dry.match(/^ {2}ok /gm)?.length, 8, dry);
+  assert.equal(sites.writes.length, 0);
+  assert.match(await ends(sites, "switchover orders --apply"), /into Git.*CLIENTS NOW: dr.*Done/s);
+  await ends(sites, "-n dr switchover orders --apply");
+  const [there, back] = [dr, shop].map((primary) => ({ pair: { primary } }));
+  assert.deepEqual(sites.writes, [
+    ["b", there],
+    ["a", there],
+    ["a", back],
+    ["b", back],
+  ]);
+  assert.equal(sites.dr.cluster.status?.standby?.state, "Following");
+});
+
+test("it adds spec.pair, and a second run ends an interrupted one and moves the clients", async () => {
+  for (const waits of [false, true]) {
+    for (let lastPause = 1, code = 1; code !== 0; lastPause++) {
+      const sites = new Sites().upgrade();
+      const first = await sites.quoin(`${forth} --apply`, lastPause);
+      code = first.code;
+      assert.match(first.text, /adds spec.pair.*no effect.*#leave-a-pair/s);
+      if (waits) sites.settle();
+      assert.match(await ends(sites, `${forth} --apply`), /MOVE THE CLIENTS NOW/);
+      const spec = { pair: { sides, primary: dr } };
+      assert.deepEqual(sites.writes, [
+        ["b", spec],
+        ["a", spec],
+      ]);
+      assert.equal(sites.shop.cluster.metadata.annotations?.["quoin.dev/pair"], "true");
+    }
+  }
+});
+
+const runDev = ({ dr }: Sites): void =>
+  dr.edit("Pod", "seed", { spec: { containers: [{ name: "quoin", image: "quoin:dev" }] } });
+
+const obstacles: Record<string, (sites: Sites) => unknown> = {
+  "an unknown operator": ({ shop }) => shop.remove("Deployment", "operator"),
+  "an unknown image": runDev,
+  "an older member": ({ shop }) =>
+    shop.setStatus({ members: [{ version: "0.12.0" }, { version: "0.11.0" }] }),
+  "older definitions": ({ shop }) => Object.assign(shop, { isOld: true }),
+  "another prefix": ({ dr }) =>
+    dr.edit(...schedule, { spec: { destination: { s3: { prefix: "p" } } } }),
+  "another server": ({ dr }) =>
+    dr.edit(...schedule, { spec: { destination: { s3: { endpoint: "http://s3.test" } } } }),
+  "a schedule without the key": ({ shop }) =>
+    shop.edit(...schedule, { spec: { encryption: null } }),
+  "a begun handover": ({ shop }) => shop.setSpec({ handover: { id: "mine", standby: dr } }),
+};
+
+for (const [name, spoil] of Object.entries(obstacles)) {
+  test(`it adds no spec.pair with ${name}`, async () => {
+    const sites = new Sites().upgrade();
+    spoil(sites);
+    assert.match((await sites.quoin(forth)).text, /takeOver: /);
+  });
+}
+
+test("it adds no spec.pair under one name, nor with or after --keep-closed", async () => {
+  assert.match(
+    await ends(new Sites("shop").upgrade(), "switchover orders --to-context=west"),
+    /takeOver: /,
+  );
+  const sites = new Sites().upgrade();
+  await ends(sites, `${forth} --apply --keep-closed`);
+  await ends(sites, `${forth} --apply`);
+  assert.doesNotMatch(JSON.stringify(sites.writes), /pair/);
+});
+
+test("members vouch for their image, and one of several schedules is named", async () => {
+  const sites = new Sites().upgrade();
+  runDev(sites);
+  sites.shop.setStatus({ image: "quoin:dev" });
+  sites.shop.edit(...schedule, { metadata: { name: "second" }, spec: { suspend: true } });
+  await ends(sites, `${forth} --apply`);
+  const refs = [sites.shop, sites.dr].map(({ cluster }) => cluster.spec.pair?.scheduleRef);
+  assert.deepEqual(refs, [{ name: "all" }, undefined]);
+});
+
+test("what a pair cannot do is refused before any change", async () => {
+  const sites = paired();
+  assert.match(await ends(sites, `${forth} --apply --keep-closed`, 1), /#leave-a-pair/);
+  sites.shop.setSpec({ handover: { id: "mine", standby: dr } });
+  assert.match(await ends(sites, "switchover orders --reopen --apply", 1), /no effect/);
+  assert.match((await sites.quoin("status orders")).text, /No effect +spec.handover/);
+  assert.match(await ends(sites, "-n dr switchover orders --reopen --apply", 1), /switch back/);
+  sites.dr.setStatus({ clusterToken: "token" });
+  sites.dr.setSpec({ pair: { consent: "promote-token" } });
+  assert.match(await ends(sites, `${forth} --apply`, 1), /remove pair.consent/);
+  sites.dr.setSpec({ pair: { sides: ["third/orders", dr] } });
+  assert.match(await ends(sites, `${forth} --apply`, 1), /sides are third\/orders/);
+  assert.deepEqual(sites.writes, []);
+});
+
+test("it stops if a sync sets the primary back", async () => {
+  const sites = paired();
+  sites.onPause = () => void sites.dr.setSpec({ pair: { primary: shop } });
+  assert.match(await ends(sites, `${forth} --apply`, 1), /pair.primary of dr\/orders back/);
+  assert.equal(sites.writes.length, 1);
+});
+
+test("--reopen gives a consent only to a closed source", async () => {
+  for (const [phase, more] of [
+    ["Preparing", {}],
+    ["Closed", { consent: "reopen-own" }],
+  ] as const) {
+    const sites = await stoppedAt(phase);
+    const dry = await ends(sites, "switchover orders --reopen");
+    assert.equal(/consent: reopen-own.*both clusters take writes/s.test(dry), phase === "Closed");
+    assert.match(await ends(sites, "switchover orders --reopen --apply"), /in Git.*Reopened/s);
+    assert.deepEqual(sites.writes.slice(2), [["a", { pair: { primary: shop, ...more } }]]);
+  }
+});
+
+test("a superseded side gets its consent after the promoted one has named itself", async () => {
+  const sites = paired();
+  sites.serve(sites.dr);
+  sites.dr.setStatus({ transition: null });
+  sites.dr.setArchive({ completeTime: "2026-12-27T00:00:00Z" });
+  assert.match(await ends(sites, forth, 1), /condition Superseded/);
+  sites.show(sites.shop, "Stable", { type: "Superseded", status: "True" });
+  sites.shop.setArchive({ successor: { cluster: dr, revision: 7 } });
+  assert.match(await ends(sites, forth), /after revision 7.*consent: follow-t0/s);
+  await ends(sites, `${forth} --apply`);
+  assert.deepEqual(sites.writes, [
+    ["b", { pair: { primary: dr } }],
+    ["a", { pair: { primary: dr, consent: "follow-t0" } }],
+  ]);
+});
+
+test("status and plan show a pair's next step and its way back", async () => {
+  const closed = await stoppedAt("Closed");
+  assert.match(
+    (await closed.quoin("status orders")).text,
+    /PAIR with dr.*back +set spec.pair.primary to shop/s,
+  );
+  assert.match(await ends(closed, "-n dr plan orders"), /after a handover, start/);
+  assert.match(
+    await ends(await stoppedAt("HandedOver"), "plan orders"),
+    /standby of dr\/orders, once/,
+  );
+});
