@@ -7,6 +7,7 @@
 #   k8s-oldest  kube-apiserver of the oldest Kubernetes that is supported
 #   coredns     coredns
 #   helm        helm
+#   flux-apply  flux-apply, which applies a folder as Flux does
 #   clientv2    clientv2, the same as clientv3 for etcd's Go client of the v2 API
 #   clientv3    clientv3, which tests a server with etcd's Go client
 #   application application, which writes, watches and holds locks while members are replaced

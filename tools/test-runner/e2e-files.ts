@@ -22,7 +22,10 @@ const rounds = [
     hasOwnOperator: true,
   },
   // These have two namespaces or no cluster, and leave the operator alone.
-  { names: "fail-back kubeadm switchover switchover-kubernetes", hasOwnOperator: false },
+  {
+    names: "fail-back kubeadm switchover switchover-git switchover-kubernetes",
+    hasOwnOperator: false,
+  },
 ];
 
 const roundOf = (file: string): (typeof rounds)[number] | undefined =>
@@ -38,7 +41,10 @@ export async function runE2eFiles(files: string[], run: Run): Promise<void> {
   if (plan.every(({ jobs }) => jobs.length === 0)) return;
   const failedBefore = run.tally.counts.failed;
   try {
-    Object.assign(process.env, await startCluster(run.size === "all" ? ["registry"] : []));
+    Object.assign(
+      process.env,
+      await startCluster(run.size === "all" ? ["registry", "flux-apply"] : []),
+    );
     for (const { round, jobs } of plan) {
       process.env["E2E_SIDE_BY_SIDE"] = String(round?.hasOwnOperator ?? false);
       if (round) jobs.sort((a, b) => b.seconds - a.seconds);
