@@ -1,6 +1,7 @@
 /** Two clusters that take turns at serving. See src/operator/cluster/DESIGN.md#pairs. */
+import type { KubeObject } from "../runtime/objects.ts";
 import type { ObjectRef } from "./backup.ts";
-import type { EtcdCluster } from "./cluster.ts";
+import type { ClusterHandover } from "./handover.ts";
 
 export interface PairSpec {
   /** `<namespace>/<name>` of both clusters. Only the first may begin without stored data. */
@@ -26,24 +27,30 @@ export interface PairStatus {
  */
 export type PairAction = "promote" | "force" | "reopen" | "follow";
 
+/** The fields of an EtcdCluster that the functions below read. */
+interface PairSide extends Pick<KubeObject, "metadata"> {
+  readonly spec: { readonly pair?: PairSpec };
+  readonly status?: { readonly clusterToken?: string; readonly handover?: ClusterHandover };
+}
+
 /** It names the cluster's present members or handover, so it works once and on one side. */
-export const consentFor = (action: PairAction, { status }: EtcdCluster): string =>
+export const consentFor = (action: PairAction, { status }: PairSide): string =>
   `${action}-${action === "reopen" ? status?.handover?.id : status?.clusterToken?.slice(0, 8)}`;
 
-export const consentsTo = (action: PairAction, cluster: EtcdCluster): boolean =>
+export const consentsTo = (action: PairAction, cluster: PairSide): boolean =>
   cluster.spec.pair?.consent === consentFor(action, cluster);
 
-export const sideOf = ({ metadata }: EtcdCluster): string =>
+export const sideOf = ({ metadata }: PairSide): string =>
   `${metadata.namespace}/${metadata.name}`;
 
-export const otherSideOf = (cluster: EtcdCluster): string | undefined =>
+export const otherSideOf = (cluster: PairSide): string | undefined =>
   cluster.spec.pair?.sides.find((side) => side !== sideOf(cluster));
 
-export const isPrimary = (cluster: EtcdCluster): boolean =>
+export const isPrimary = (cluster: PairSide): boolean =>
   cluster.spec.pair?.primary === sideOf(cluster);
 
 /** Ends a sentence of advice. A side that serves and is not the primary would hand over at the next chance. */
-export function howToConsent(action: PairAction, cluster: EtcdCluster): string {
+export function howToConsent(action: PairAction, cluster: PairSide): string {
   const primary = action === "follow" ? otherSideOf(cluster) : sideOf(cluster);
   const also = cluster.spec.pair?.primary === primary ? "" : ` and spec.pair.primary to ${primary}`;
   return `set spec.pair.consent to ${consentFor(action, cluster)}${also}`;
