@@ -9,7 +9,7 @@ export { formatListing, type ListedArchive, type ListedBackup } from "./look-up/
 export { parseArtifactKey } from "./object-keys.ts";
 export { loggedProgress } from "./progress.ts";
 export { parseJobReport } from "./report.ts";
-export { type BackupSizes, sizesOf, volumeSizeFor } from "./sizes.ts";
+export { type BackupSizes, fillsQuota, sizesOf, volumeSizeFor } from "./sizes.ts";
 export {
   type BackupDestination,
   parseStorageUri,

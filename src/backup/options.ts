@@ -152,6 +152,8 @@ export interface RestoreJobOptions extends SeedOptions {
 export interface StandbyOptions extends SeedOptions {
   readonly kind: "standby";
   readonly source: BackupChoice;
+  /** The quota that its member will have. */
+  readonly quotaBytes?: number;
   /** How often it looks for new segments. */
   readonly intervalMs: number;
   readonly promoteFile: string;

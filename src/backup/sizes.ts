@@ -29,3 +29,7 @@ export function volumeSizeFor({ snapshotBytes = 0, liveBytes = 0 }: BackupSizes)
   const bytes = volumePerData * Math.max(1, snapshotBytes, liveBytes);
   return `${Math.ceil(bytes / 2 ** 30)}Gi`;
 }
+
+/** A put is refused if it would exceed the quota, so the data stops short of it. */
+export const fillsQuota = (usedBytes: number, quotaBytes: number): boolean =>
+  usedBytes >= 0.95 * quotaBytes;

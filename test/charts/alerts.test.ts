@@ -176,6 +176,11 @@ const cases: Record<string, Case> = {
     bad: standby("lag_seconds", 121),
     good: [standby("lag_seconds", 120), standby("replayed_timestamp_seconds", "-300+60x120")],
   },
+  QuoinNobodyServes: {
+    minute: 1,
+    bad: { ...problem("NobodyServes", "Critical"), [`quoin_cluster_closed{${cluster}}`]: 1 },
+    good: [problem("QuorumAtRisk", "Critical")],
+  },
   QuoinClusterSuperseded: {
     minute: 1,
     bad: { [`quoin_cluster_superseded{${cluster}}`]: 1 },

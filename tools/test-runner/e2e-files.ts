@@ -23,7 +23,7 @@ const rounds = [
   },
   // These have two namespaces or no cluster, and leave the operator alone.
   {
-    names: "fail-back kubeadm switchover switchover-git switchover-kubernetes",
+    names: "fail-back kubeadm standby-room switchover switchover-git switchover-kubernetes",
     hasOwnOperator: false,
   },
 ];

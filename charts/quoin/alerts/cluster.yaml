@@ -76,6 +76,16 @@
         summary: The standby {{ $labels.namespace }}/{{ $labels.name }} is {{ $value | humanizeDuration }} behind its source.
         description: A promotion would take longer or lose writes. kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }} shows the standby's state.
         runbook: standby-behind.md
+    - alert: QuoinNobodyServes
+      # QuoinClusterUnavailable leaves out closed clusters and standbys.
+      expr: |-
+        max by (namespace, name) (quoin_cluster_problem{reason="NobodyServes"}) == 1
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: A switchover of EtcdCluster {{ $labels.namespace }}/{{ $labels.name }} has closed the source, and no successor serves.
+        description: Run kubectl quoin -n {{ $labels.namespace }} status {{ $labels.name }}, and the same for the other side.
+        runbook: nobody-serves.md
     - alert: QuoinClusterSuperseded
       # A cluster that is hibernated or closed takes no writes.
       expr: |-

@@ -34,11 +34,21 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   kind: "standby",
   source: choiceOf(flags),
   ...newMemberOf(flags, env),
+  ...optional("quotaBytes", quotaOf(env)),
   intervalMs: intervalOf(flags),
   promoteFile: flags.required("promote-file"),
   ...optional("history", archiveTargetOf(flags, env)?.history),
   ...optional("side", flags.get("other-side")),
 });
+
+function quotaOf(env: Variables): number | undefined {
+  const text = env["BACKUP_MEMBER_QUOTA_BYTES"];
+  if (!text) return undefined;
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw invalid(
+    `set BACKUP_MEMBER_QUOTA_BYTES to a positive number; it is ${JSON.stringify(text)}`,
+  );
+}
 
 export const pullOptions = (flags: FlagValues, env: Variables): PullOptions => ({
   kind: "pull",

@@ -5,6 +5,7 @@ import { BackupError } from "../errors.ts";
 import type { StandbyOptions } from "../options.ts";
 import { asBackupError, assertSpace } from "../restore/fetch.ts";
 import { finishedMember, identityOf, lockOut, type RestoreMachine } from "../restore/member.ts";
+import { fillsQuota } from "../sizes.ts";
 import type { HeldState } from "./replica.ts";
 
 /** For the new member's log and the engine's last flush. The engine's files are linked, and not copied. */
@@ -25,6 +26,11 @@ export class Fitness {
     } catch (error) {
       throw asBackupError(error, signal);
     }
+  }
+
+  /** It decides only about the answer. Once the source has closed, a full cluster is better than none. */
+  hasQuotaFor({ replay }: HeldState): boolean {
+    return !fillsQuota(replay.usedBytes, this.#options.quotaBytes ?? Infinity);
   }
 
   /** Rejects with BackupError if a takeover would not give a cluster that serves. */

@@ -84,6 +84,7 @@ class StandbyRun {
   readonly #job: StandbyJob;
   readonly #replica: Replica;
   readonly #file: PromotionFile;
+  readonly #fitness: Fitness;
   readonly #view: ArchiveView;
   readonly #follower: Follower;
   readonly #takeover: Takeover;
@@ -109,6 +110,7 @@ class StandbyRun {
     this.#o = o;
     this.#job = job;
     this.#replica = replica;
+    this.#fitness = fitness;
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
@@ -181,7 +183,7 @@ class StandbyRun {
       const { held } = this.#replica;
       if (held !== undefined) {
         const isQuick = performance.now() - lookedAt < fitRoundMsMax;
-        await takeover.follow(held, this.#file.awaited, isQuick);
+        await takeover.follow(held, this.#file.awaited, isQuick && this.#fitness.hasQuotaFor(held));
       }
       [this.#problem, this.#isStorageFailing] = [undefined, false];
       if (takeover.won !== undefined) return [];
@@ -264,6 +266,7 @@ class StandbyRun {
     this.#loggedGist = gistOf(status);
     this.#job.logger[status.problem === undefined ? "info" : "warn"](standbyStatusMessage, {
       status,
+      "used-bytes": this.#replica.held?.replay.usedBytes,
     });
   }
 

@@ -79,6 +79,15 @@ export function isClosed(cluster: WithHandover): boolean {
   );
 }
 
+/** Whether the cluster has reopened since the last write that its successor has. Its clients were then meant to stay. */
+export function hasReopenedSince(
+  cluster: WithHandover,
+  successor: { readonly revision: number },
+): boolean {
+  const { phase, bumped, revision = 0 } = cluster?.status?.handover ?? {};
+  return phase === "Reopened" && bumped === true && successor.revision < revision;
+}
+
 /** The cluster is closed, or may be closed at any moment. */
 export function isHandingOver(cluster: WithHandover): boolean {
   const phase = cluster?.status?.handover?.phase;

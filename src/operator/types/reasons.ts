@@ -143,6 +143,7 @@ export const reasons = {
     SharedIdentity: { on: problem, runbook: "shared-identity", severity: "Warning" },
     SizeRefused: { on: problem, runbook: "size-refused" },
     StandbyFailing: { on: problem, runbook: "standby-failing" },
+    StandbyLacksRoom: { on: problem, runbook: "standby-lacks-room", severity: "Warning" },
     StepFailed: { on: problem, runbook: "step-failed" },
     TooManyLostVolumes: { on: problem, runbook: "too-many-lost-volumes", severity: "Critical" },
     UnknownMember: { on: problem, runbook: "unknown-member", severity: "Warning" },

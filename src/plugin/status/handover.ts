@@ -22,6 +22,9 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   const { phase, standby = "its standby" } = cluster.status?.handover ?? {};
   const follow = (successor: string): string =>
     `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
+  // After a reopening, the operator knows which side has the clients' writes.
+  if (phase === "Reopened" && isSuperseded(cluster))
+    return [conditionOf(cluster, "Superseded")?.message ?? ""];
   if (cluster.status?.standby !== undefined) return [];
   const agrees = cluster.spec.pair ? " names itself as the primary and" : "";
   if (phase === "Preparing") return [`close once ${standby}${agrees} is ready to take over`];

@@ -1,4 +1,5 @@
 /** The checks before a switchover. */
+
 import { features } from "../../backup/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { containerName, imageVersion } from "../../operator/cluster/objects/index.ts";
@@ -14,6 +15,7 @@ import { type SideChange, send, setBy } from "./changes.ts";
 import { certificateFaults, userFaults } from "./clients.ts";
 import { byPair, hasPair } from "./pair.ts";
 import { isSpent, serves } from "./position.ts";
+import { checkRoom } from "./safeguards.ts";
 import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
 
 /** The source stays open until the standby has caught up, so a lag only delays the switchover. */
@@ -101,6 +103,7 @@ async function standby(sides: SwitchSides): Promise<CheckResult> {
   if (!follows && !isVoided) {
     throw new Refusal(`wait until ${to.title} follows its source: ${problem ?? doing(to.cluster)}`);
   }
+  checkRoom(sides);
   const archived = schedule.status?.archive?.history;
   if (history !== archived) {
     throw new Refusal(

@@ -1,4 +1,5 @@
 /** `kubectl quoin switchover`: moves a cluster's work to its standby, and makes the cluster a standby. */
+
 import { UsageError } from "../../cli/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
 import {
@@ -27,6 +28,7 @@ import { disownPair } from "./ownership.ts";
 import { adviceForGit, byPair, hasPair, leavingPage, namesPrimary } from "./pair.ts";
 import { isBefore, openId, type SwitchStage, stageOf, supersededAt, waitsOf } from "./position.ts";
 import { reopen } from "./reopen.ts";
+import { checkNotReopened } from "./safeguards.ts";
 import { commandFor, readSide, type Site, type SwitchSides } from "./sides.ts";
 
 /** Short, because the clients wait for the word to move. */
@@ -61,6 +63,7 @@ export async function switchover(line: CommandLine, context: CommandContext): Pr
   if (sides.from.cluster.metadata.uid === sides.to.cluster.metadata.uid) {
     throw new Refusal(`name the standby with --to: both sides are ${sides.from.title}`);
   }
+  checkNotReopened(sides);
   const id = openId(sides) ?? nameOf(line.cluster, context.clock);
   const way = await chooseWay(sides, id, line);
   const course: SwitchCourse = {

@@ -1,4 +1,5 @@
 /** Applies an archived log to a base, offline (src/server/replay/DESIGN.md). */
+
 import { type Entry, EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
@@ -9,6 +10,7 @@ import type { RestoreResult } from "../../storage/snapshot/index.ts";
 import { isSpecial } from "../archive/entries.ts";
 import type { HashKvResult } from "../kv/reads.ts";
 import { decodeLogged } from "../requests.ts";
+import { quotaUsedBytes } from "../space/account.ts";
 import { finishReplay } from "./finish.ts";
 import { loadBase, readRecord, removeFolder, removeRecord, writeRecord } from "./folder.ts";
 import { Machine } from "./machine.ts";
@@ -71,6 +73,11 @@ export class Replay {
   get position(): ReplayPosition {
     const { applier, state } = this.#machine;
     return { index: applier.appliedIndex, term: applier.appliedTerm, revision: state.kv.revision };
+  }
+
+  /** What a member with this state would count against its quota. */
+  get usedBytes(): number {
+    return quotaUsedBytes(this.#machine.state);
   }
 
   /** The text that `load` or the last `checkpoint` was given. */

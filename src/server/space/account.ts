@@ -11,6 +11,9 @@ export type Space = Record<BudgetName, number>;
 /** A lower bound of what the lessor keeps. */
 const lessorBytes = (leases: number, leasedKeys: number): number => leases * 250 + leasedKeys * 80;
 
+export const quotaUsedBytes = ({ backend, lessor, auth }: StateMachine): number =>
+  backend.meta.logicalBytes + lessor.count * leaseBytes + auth.store.bytes;
+
 export class SpaceAccount {
   /** Infinity is no limit. */
   readonly limits: Readonly<Space>;
@@ -34,9 +37,9 @@ export class SpaceAccount {
 
   /** The use without regard to the leases' heap, which no compaction frees. */
   storedBytes(budget: BudgetName): number {
-    const { backend, lessor, auth, kv } = this.#state;
+    const { lessor, kv } = this.#state;
     return budget === "quota"
-      ? backend.meta.logicalBytes + lessor.count * leaseBytes + auth.store.bytes
+      ? quotaUsedBytes(this.#state)
       : kv.indexBytes + lessorBytes(lessor.count, lessor.attachedCount);
   }
 

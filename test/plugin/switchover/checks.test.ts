@@ -23,6 +23,16 @@ const faults: [check: string, advice: RegExp, spoil: (sites: Sites) => void][] =
   ["standby", /follows history h9/, ({ shop }) => shop.setArchive({ history: "h9" })],
   ["standby", /no access/, ({ dr }) => dr.setStatus({ standby: { problem: "no access" } })],
   ["standby", /lost.* promote/, (sites) => sites.show(sites.shop, "QuorumLost")],
+  [
+    "standby",
+    /could not serve: no place/,
+    ({ dr }) => dr.setStatus({ problems: [{ reason: "StandbyLacksRoom", message: "no place" }] }),
+  ],
+  [
+    "standby",
+    /size to 21Gi.*fills the standby's quota/,
+    ({ shop }) => shop.setStatus({ quota: { usedBytes: 3 * 2 ** 30 } }),
+  ],
   ["lag", /10m behind/, ({ dr }) => dr.setStatus({ standby: { lagSeconds: 600 } })],
   ["lag", /does not see/, ({ dr }) => dr.setStatus({ standby: { source: "Silent" } })],
   [

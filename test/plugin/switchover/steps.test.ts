@@ -166,6 +166,20 @@ test("after a forced promotion, the old source becomes a standby and names its w
   assertFollows(dr, shop);
 });
 
+test("a reopened source is not made the standby of the cluster that had taken over", async () => {
+  const sites = new Sites();
+  const { shop, dr } = sites;
+  dr.setStatus({ transition: { phase: "Completed" } });
+  sites.serve(dr);
+  sites.show(shop, "Stable", { type: "Superseded", status: "True", reason: "SuccessorFound" });
+  shop.setArchive({ successor: { cluster: "dr/orders", revision: 7 } });
+  shop.setStatus({ handover: { id: "x", phase: "Reopened", bumped: true, revision: 2e9 } });
+  for (const line of [forth, back])
+    assert.match((await sites.quoin(`${line} --apply`)).text, /keep shop\/orders.*reopened/);
+  assert.doesNotMatch((await sites.quoin("status orders")).text, /become a standby/);
+  assert.deepEqual(sites.writes, []);
+});
+
 test("a forced promotion withdraws the standby's wait for a handover", async () => {
   const sites = await stoppedAt("Preparing");
   await succeeds(sites, "-n dr promote orders --force");

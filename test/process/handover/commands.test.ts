@@ -111,6 +111,53 @@ test("a cluster hands over under load and takes over again, with its revisions, 
   await source.client.kv.put("still", "open");
 });
 
+test("a standby whose quota the history fills answers only after a compaction", async () => {
+  await using cluster = await startCluster(1, withV2);
+  await using archiver = new Archiver(cluster.flags);
+  await archiver.complete();
+  const quota = { BACKUP_MEMBER_QUOTA_BYTES: "1000000" };
+  await using standby = new Standby(cluster, (await newSeed(cluster)).flags, quota);
+  standby.ask("TakeOver one");
+  await standby.says("that it waits", (it) => it.state === "AwaitingHandover");
+  await cluster.client.kv.put("large", Buffer.alloc(1_000_000));
+  await standby.says("that it only follows", (it) => it.state === "Following");
+  assert.match(standby.log, /"used-bytes":100\d{4}/);
+  const job = handOver(cluster, "one");
+  await logs(job, /has not answered/);
+  const { header } = await cluster.client.kv.put("large", "");
+  await cluster.client.kv.compact(header!.revision);
+  assert.equal((await job.ended).report?.handover?.outcome, "Taken");
+});
+
+test("after a switchover there and back, a time in which the other name served leads to that name", async () => {
+  await using first = await startCluster(1, withV2);
+  await using stack = new AsyncDisposableStack();
+  let source: ArchivedCluster = first;
+  const times: (string | undefined)[] = [];
+  for (const [at, name] of ["ns/c", "dr/c", "ns/c"].entries()) {
+    const own = [...source.flags, `--cluster=${name}`];
+    const env = { BACKUP_ANCESTORS: ["l0", "l1"].slice(0, at).join(",") };
+    const archiver = stack.use(new Archiver([...own, `--lineage=l${at}`], env));
+    await archiver.says("a base", (it) => it.state === "Archiving");
+    await source.client.kv.put("served", name);
+    times.push(new Date().toISOString());
+    await archiver.complete();
+    if (at === 2) break;
+    const seed = await newSeed(source);
+    const standby = stack.use(new Standby(source, [...seed.flags, `--cluster=${name}`]));
+    standby.ask(`TakeOver move-${at}`);
+    await runJob("hand-over", ...own, `--id=move-${at}`, "--standby=m1");
+    await standby.job.ended;
+    await archiver.stop("SIGKILL");
+    source = await serve(source, seed.member, stack);
+  }
+  const seed = await newSeed(source);
+  const refused = await seed.restore("--cluster=ns/c", `--target-time=${times[1]}`);
+  assert.match(refused.report?.message ?? "", /has the target: --cluster=dr\/c/);
+  const listing = execFileSync(join(launchers, "quoin"), ["backup", "list", first.directory]);
+  assert.match(String(listing), /Gap +the cluster handed over/);
+});
+
 test("a source closes only for a standby that answers, and jumps when it reopens although none has taken over", async () => {
   await using cluster = await startCluster(1, withV2);
   await using archiver = new Archiver(cluster.flags);

@@ -3,7 +3,7 @@
  * src/operator/cluster/DESIGN.md#the-size-of-a-restore.
  */
 
-import { type BackupSizes, volumeSizeFor } from "../../../backup/index.ts";
+import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";
 import { binarySize } from "../../../lib/sizes.ts";
 import type { EtcdCluster } from "../../types/index.ts";
 import {
@@ -11,6 +11,7 @@ import {
   quantityBytes,
   quotaBytes,
   serverQuotaBytes,
+  storageSize,
   wantedQuotaBytes,
 } from "./quota.ts";
 
@@ -49,6 +50,28 @@ export function sizeRefusal(
   const advice = adviceFor(cluster, sizes);
   const cause = `the data takes at least ${binarySize(liveBytes)}, and puts are refused at the quota of ${binarySize(quota)}`;
   return { ...advice, message: `${advice.message}: ${cause}` };
+}
+
+/** The quota with which a standby's first member starts after a takeover, on a volume of this actual size. */
+export function standbyQuotaBytes(cluster: EtcdCluster, volumeSize = "0"): number {
+  if (cluster.spec.etcdOptions?.quotaBackendBytes !== undefined) return quotaBytes(cluster);
+  const allowed = Math.min(fittingQuotaBytes(volumeSize), wantedQuotaBytes(cluster));
+  return Math.max(quotaBytes(cluster), allowed);
+}
+
+/** Why a standby would refuse puts. `usedBytes` include past revisions, which a takeover keeps. */
+export function takeOverRefusal(
+  cluster: EtcdCluster,
+  usedBytes: number,
+  volumeSize: string | undefined,
+): string | undefined {
+  const quota = standbyQuotaBytes(cluster, volumeSize);
+  if (!fillsQuota(usedBytes, quota)) return undefined;
+  const size = storageSize(cluster);
+  const advice = fillsQuota(usedBytes, standbyQuotaBytes(cluster, size))
+    ? adviceFor(cluster, { liveBytes: usedBytes }).message
+    : `the volume has not grown to ${size}`;
+  return `${advice}: the source's data fills the standby's quota of ${binarySize(quota)}`;
 }
 
 function adviceFor(

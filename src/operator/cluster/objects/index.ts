@@ -11,6 +11,7 @@ export * from "./jobs/backup-pod.ts";
 export * from "./jobs/handover-job.ts";
 export * from "./jobs/inspect-job.ts";
 export * from "./jobs/look-up-job.ts";
+export * from "./jobs/room-job.ts";
 export * from "./jobs/seed-job.ts";
 export * from "./last-backup.ts";
 export * from "./member.ts";

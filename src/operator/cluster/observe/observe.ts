@@ -32,6 +32,7 @@ import {
   podName,
   ports,
   readClusterRecord,
+  roomJobName,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { observeGrowth } from "./growth.ts";
@@ -189,15 +190,16 @@ async function mayLookUp(
 
 /** Reads the log of the Job that restores a backup or follows an archive. */
 async function observeSeedJob(
-  { status }: EtcdCluster,
+  cluster: EtcdCluster,
   pods: readonly Pod[],
   c: ObserveContext,
 ): Promise<Pick<Observed, "seedProgress" | "standby">> {
-  const t = status?.transition;
+  const t = cluster.status?.transition;
   if (t?.kind !== "Restore" || t.phase !== "Restoring") return {};
   const own = pods.filter((pod) => !isMemberPod(pod) && memberOf(pod) === t.seed);
-  if (t.restore?.standby) return { standby: await observeStandby(own, c) };
-  return { seedProgress: await readJobProgress(own, c) };
+  if (!t.restore?.standby) return { seedProgress: await readJobProgress(own, c) };
+  const roomJob = await observeLookUp(cluster, c, roomJobName(cluster));
+  return { standby: { ...(await observeStandby(own, c)), roomJob } };
 }
 
 /** Lists the volumes only while a member looks lost or sick, since no other reconcile needs the count. */

@@ -173,6 +173,8 @@ export interface ObservedJob {
 
 /** The Job that searches a storage for a backup. */
 export interface ObservedLookUp extends ObservedJob {
+  /** A pod of it was admitted, and a node has accepted it. */
+  readonly placed?: true;
   readonly name: string;
   /** Time since its last run ended, or since it was created. */
   readonly idleMs: number;
@@ -318,7 +320,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Of the Job that restores a backup. */
   readonly seedProgress?: WorkProgress | undefined;
   /** Read instead of `seedProgress` while the cluster is a standby. */
-  readonly standby?: ObservedStandby;
+  readonly standby?: ObservedStandby & { readonly roomJob?: ObservedLookUp | undefined };
   /** Set while a promoted standby grows, if no schedule stores it beside its source. */
   readonly promotionWarning?: string | undefined;
   readonly import?: ObservedImport | undefined;

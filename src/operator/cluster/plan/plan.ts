@@ -45,6 +45,7 @@ import {
 } from "./recovery/bootstrap-restore.ts";
 import { lostQuorum, quorumIncident, recovery } from "./recovery/recovery.ts";
 import { prepareSeed } from "./recovery/seed-access.ts";
+import { removeRoomJob } from "./recovery/standby-room.ts";
 import { finishTransition, isBeside, transition } from "./recovery/transition.ts";
 import { labelForAliases, latchAddresses, surplusServices } from "./services.ts";
 import { followData } from "./sizes/ceiling.ts";
@@ -212,6 +213,7 @@ function firstSeed(f: Facts): Plan | undefined {
     pairStart(f) ??
     checkImport(f) ??
     bootstrapSource(f) ??
+    removeRoomJob(f) ??
     bootstrapFilled(f) ??
     prepareSeed(f, bootstrapTransition(f)) ??
     seed(f)

@@ -26,6 +26,7 @@ import {
   staysDown,
 } from "./facts.ts";
 import { superseded } from "./handover/demotion.ts";
+import { nobodyServes } from "./handover/nobody-serves.ts";
 import { pairProblem } from "./handover/pair.ts";
 import { handoverProblem } from "./handover/report.ts";
 import { lossOf } from "./loss.ts";
@@ -39,6 +40,7 @@ import { pendingPod, podTrouble } from "./pod-waits.ts";
 import { isOverQuota, quotaProblem } from "./quota.ts";
 import { isUnderWay } from "./recovery/phases.ts";
 import { quorumProblem } from "./recovery/recovery.ts";
+import { standbyRoomProblem } from "./recovery/standby-room.ts";
 import { serviceProblem } from "./services.ts";
 import { memoryProblem } from "./sizes/memory.ts";
 import { quotasProblem } from "./sizes/prefix-quotas.ts";
@@ -83,6 +85,8 @@ const otherChecks: readonly Check[] = [
   pendingPod,
   accessFinding,
   spaceProblem,
+  standbyRoomProblem,
+  nobodyServes,
   superseded,
   concentration,
 ];
@@ -113,7 +117,9 @@ export function withProblems(f: Facts, decided: Plan): Plan {
     ...undecided(f, plan, isUnexplained),
     isUnexplained ? noProgress(f, plan) : undefined,
   ]);
-  const shown = obstacle ?? problems.find(isDegrading);
+  // NobodyServes is a result, so Degraded prefers its cause.
+  const blocking = problems.filter((it) => endsReady(it) && it.reason !== "NobodyServes");
+  const shown = obstacle ?? [...blocking, ...problems].find(isDegrading);
   return { ...plan, problems, ...(shown && { problem: withCause(shown, causes[0]) }) };
 }
 

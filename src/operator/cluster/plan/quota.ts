@@ -1,13 +1,12 @@
 /** Reports how much of the quota the data takes, and what to do before and after it is full. */
 
+import { fillsQuota } from "../../../backup/index.ts";
 import { binarySize } from "../../../lib/sizes.ts";
 import type { EtcdCluster, Problem, QuotaStatus } from "../../types/index.ts";
 import { compactsForQuota, quotaBytes, serverQuotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
 export const warnedShare = 0.8;
-/** A put is refused if it would exceed the quota, so the data stops short of it. */
-const fullShare = 0.95;
 const leapShare = 0.05;
 
 /** Uses the last known size of a member that does not answer. */
@@ -51,7 +50,7 @@ export function quotaProblem(f: Facts): Problem<"Alarm" | "DatabaseNearQuota"> |
     const cause = f.members.some((m) => m.probe?.memoryFull)
       ? "keys and leases have filled their memory: compact, delete keys or raise the memory limit"
       : undefined;
-    const isFull = usedBytes(f) >= fullShare * quotaBytes(f.cluster);
+    const isFull = fillsQuota(usedBytes(f), quotaBytes(f.cluster));
     const state = isNear
       ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}: ${advice(f)}`
       : `the data is below ${quota} now`;

@@ -41,6 +41,7 @@ import {
   serverImage,
 } from "../pod.ts";
 import { withVolumeJobExtras } from "../pod-extras.ts";
+import { quotaBytes } from "../quota.ts";
 import { keyAccess, storageAccess, storageUri } from "../storage-access.ts";
 import { foreignFiles } from "../tls.ts";
 
@@ -159,7 +160,7 @@ export function buildSeedJob(cluster: EtcdCluster, order: SeedOrder, defaultImag
           own,
         ),
         spec: withVolumeJobExtras(
-          standbyOf(source) ? withPromotionFile(built) : built,
+          standbyOf(source) ? asStandby(built, cluster) : built,
           cluster,
           own,
         ),
@@ -204,13 +205,15 @@ function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[
 const promotion = { name: "backup-promotion", dir: "/etc/quoin/backup-promotion", file: "promote" };
 
 /** The kubelet rewrites the file when the pod's annotation changes, so a promotion restarts nothing. */
-function withPromotionFile(spec: V1PodSpec): V1PodSpec {
+function asStandby(spec: V1PodSpec, cluster: EtcdCluster): V1PodSpec {
   const { name, dir, file } = promotion;
+  const quota = { name: "BACKUP_MEMBER_QUOTA_BYTES", value: String(quotaBytes(cluster)) };
   const fieldRef = { fieldPath: `metadata.annotations['${annotationPromote}']` };
   return {
     ...spec,
     containers: spec.containers.map((c) => ({
       ...c,
+      env: [...(c.env ?? []), quota],
       volumeMounts: [...(c.volumeMounts ?? []), { name, mountPath: dir, readOnly: true }],
     })),
     volumes: [

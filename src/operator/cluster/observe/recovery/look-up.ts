@@ -15,6 +15,9 @@ import { podRefusal } from "../workloads/events.ts";
 import { withMountWarnings } from "../workloads/mounts.ts";
 import { digestJob } from "../workloads/reduce.ts";
 
+/** A kubelet that rejects or evicts a pod gives it a reason. */
+const isPlaced = (pod: Pod): boolean => ownContainer(pod) !== undefined && !pod.status?.reason;
+
 /** Rejects with KubeError when the API server does not answer. */
 export async function observeLookUp(
   owner: KubeObject,
@@ -36,6 +39,7 @@ export async function observeLookUp(
   return {
     ...observed,
     ...(refusal === undefined ? {} : { stuck: refusal }),
+    ...((observed.state === "complete" || own.some(isPlaced)) && { placed: true }),
     name,
     idleMs: nowMs - Math.max(...times),
   };

@@ -19,6 +19,8 @@ export interface ObservedStandby {
   readonly report?: ClusterStandby;
   /** When that status was logged. */
   readonly reportedAt?: string;
+  /** What its data would take of a quota. Images before 0.12 do not log it. */
+  readonly usedBytes?: number;
   readonly progress?: WorkProgress;
 }
 
@@ -37,10 +39,12 @@ export async function observeStandby(
   const lines = await readJobLog([pod], 50, c);
   const last = lines.map(jsonFields).findLast(({ msg }) => msg === standbyStatusMessage);
   const report = reportOf(last?.["status"]);
+  const usedBytes = last?.["used-bytes"];
   const progress = progressIn(lines);
   return {
     pod: { name, uid, ...(promote && { promote }) },
     ...(report && { report, reportedAt: String(last?.["ts"]).slice(0, 64) }),
+    ...(typeof usedBytes === "number" && { usedBytes }),
     ...(progress && { progress }),
   };
 }

@@ -48,9 +48,10 @@ export function digestRoom(quotas: readonly ResourceQuota[], ranges: readonly Li
   };
 }
 
-/** Whether the operator may be about to change a request, or to restart a member by itself. */
+/** Whether the operator may be about to change a request, to restart a member by itself, or to start a standby's. */
 export function needsRoom(sized: Sized): boolean {
   const { cluster, members } = sized;
+  if (cluster.status?.standby !== undefined) return cluster.spec.resources === undefined;
   if (wantedQuotaBytes(cluster) > (cluster.status?.defaultQuotaBytes ?? serverQuotaBytes))
     return true;
   const neededMiB = neededMemoryMiB(sized) ?? 0;

@@ -10,6 +10,7 @@ import {
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
+  hasReopenedSince,
   isHandedOver,
   lacksEncryption,
   optionsOf,
@@ -50,6 +51,10 @@ function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule })
 export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   const successor = findSuccessor(f);
   if (successor === undefined) return undefined;
+  if (hasReopenedSince(f.cluster, successor)) {
+    const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first`;
+    return { reason: "SuccessorFound", message };
+  }
   const message = `move the clients, then set standby.replaces to "${f.status.clusterID}" or delete this cluster: ${successor.cluster} was promoted from it, and has its writes up to revision ${successor.revision}`;
   return { reason: "SuccessorFound", message };
 }

@@ -4,31 +4,15 @@
  */
 
 import { takeOverText } from "../../../../backup/index.ts";
-import {
-  type ClusterStandby,
-  releaseWith,
-  type Transition,
-  usedTakeOver,
-} from "../../../types/index.ts";
+import { type ClusterStandby, releaseWith } from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { hasShownRoom, showRoom, standbyRoomProblem } from "./standby-room.ts";
+import { following, promotion, takeOverId } from "./standby-spec.ts";
 
 /** A pod that follows logs its status far more often. */
 const silenceMsMax = 300_000;
-
-/** The transition of a standby, until its seed has the data. */
-function following({ status: { transition: t } }: Facts): Transition | undefined {
-  return t?.restore?.standby !== undefined && t.phase === "Restoring" ? t : undefined;
-}
-
-const promotion = (f: Facts) => f.cluster.spec.bootstrap?.restore?.standby?.promote;
-
-/** The spec's `takeOver`, unless it is left over from an earlier switchover. */
-function takeOverId({ cluster, status }: Facts): string | undefined {
-  const id = cluster.spec.bootstrap?.restore?.standby?.takeOver;
-  return id === undefined || status.usedHandovers?.includes(usedTakeOver(id)) ? undefined : id;
-}
 
 /** Only `promote` starts the members, and only if it is set while this cluster is a standby. */
 export function standbyMisuse(f: Facts): Plan | undefined {
@@ -53,12 +37,19 @@ export function standbyAdoption(f: Facts, volumes: string): Plan | undefined {
   return stopPlan("VolumesFound", message);
 }
 
-/** Gives the pod the spec's `promote` or `takeOver`. A new pod starts without it. */
-export function tellStandby(f: Facts): Plan | undefined {
+export const tellStandby = (f: Facts): Plan | undefined => annotatePod(f) ?? showRoom(f);
+
+/**
+ * Gives the pod the spec's `promote` or `takeOver`. A new pod starts without it. A pod that has the
+ * takeover keeps it without room, because the source may have closed on its answer.
+ */
+function annotatePod(f: Facts): Plan | undefined {
   const { pod } = f.observed.standby ?? {};
   const { namespace, name } = f.cluster.metadata;
   const id = takeOverId(f);
-  const promote = promotion(f) ?? (id && takeOverText(id, `${namespace}/${name}`));
+  const takeOver = id && takeOverText(id, `${namespace}/${name}`);
+  const mayTakeOver = pod?.promote === takeOver || hasShownRoom(f);
+  const promote = promotion(f) ?? (mayTakeOver ? takeOver : undefined);
   if (pod === undefined || pod.promote === promote) return undefined;
   const annotations = { [annotationPromote]: promote ?? null };
   const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
@@ -118,7 +109,8 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
   const id = takeOverId(f);
   if (id !== undefined) {
     const isReady = state === "AwaitingHandover";
-    const message = `the standby ${isReady ? "is ready" : "catches up"} to take over from ${sourceName(f)} by handover ${id}`;
+    const work = hasShownRoom(f) && !standbyRoomProblem(f) ? "catches up" : "waits for room";
+    const message = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} by handover ${id}`;
     return { reason: isReady ? state : "Standby", message, busy: false, requeueMs: 2_000 };
   }
   const used = f.cluster.spec.bootstrap?.restore?.standby?.takeOver

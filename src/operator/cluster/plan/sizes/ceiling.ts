@@ -26,7 +26,8 @@ function sizeForData(f: Facts): number {
   // An old cluster's quota may be more than its volumes hold.
   const size = volumeSize(f) ?? f.cluster.spec.storage.size;
   const quota = Math.min(quotaBytes(f.cluster), fittingQuotaBytes(size));
-  const doublings = 1 + Math.floor(Math.log2(usedBytes(f) / (growingShare * quota)));
+  const dataBytes = f.observed.standby?.usedBytes ?? usedBytes(f);
+  const doublings = 1 + Math.floor(Math.log2(dataBytes / (growingShare * quota)));
   if (doublings < 1) return 0;
   return Math.round((quotasPerVolume * quota * 2 ** doublings) / 2 ** 20) * 2 ** 20;
 }

@@ -1,0 +1,85 @@
+/**
+ * Builds the Job that shows whether a standby's first member would get a pod. See
+ * src/operator/cluster/DESIGN.md#ready-to-take-over.
+ */
+
+import { assert } from "../../../../lib/assert.ts";
+import { controllerRef, type EtcdCluster, type Job, type V1PodSpec } from "../../../types/index.ts";
+import { digestOf } from "../digest.ts";
+import { buildStatefulSet } from "../member.ts";
+import { annotationTemplate, clusterLabels, inNamespace, labelComponent } from "../names.ts";
+import { jobPodMetadata, securityMarks, serverImage } from "../pod.ts";
+import { backupLabels } from "./backup-pod.ts";
+
+const component = "room-job";
+
+export const roomJobName = ({ metadata }: EtcdCluster): string => `${metadata.name}-room`;
+
+/** Whether the standby's pod may be admitted and scheduled where the member's would not. */
+export function differsFromMember({ spec, status }: EtcdCluster): boolean {
+  const own = status?.transition?.restore?.job;
+  const { pod = {} } = spec;
+  const job = { ...pod, ...spec.job, ...own };
+  return (
+    (own?.resources ?? own?.tolerations ?? own?.nodeSelector ?? pod.containers) !== undefined ||
+    job.priorityClassName !== pod.priorityClassName ||
+    job.runtimeClassName !== pod.runtimeClassName ||
+    (pod.serviceAccountName !== undefined && job.serviceAccountName !== pod.serviceAccountName)
+  );
+}
+
+interface RoomOrder {
+  readonly member: string;
+  readonly claim: string;
+  /** Each takeover gets a new Job, because the last one may be months old. */
+  readonly takeOver: string | undefined;
+}
+
+export function buildRoomJob(cluster: EtcdCluster, order: RoomOrder, defaultImage: string): Job {
+  const set = buildStatefulSet(cluster, { ...order, token: "", joinOrder: "" }, defaultImage);
+  const member = set.spec?.template.spec;
+  assert(member !== undefined, "a StatefulSet has a pod");
+  const template = {
+    metadata: jobPodMetadata(
+      backupLabels(cluster.metadata.name, component),
+      securityMarks(cluster.status?.podIds),
+      { labels: cluster.spec.pod?.labels ?? {} },
+      cluster.spec.job,
+    ),
+    spec: idlePod(member, serverImage(cluster, defaultImage)),
+  };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: roomJobName(cluster),
+      ...inNamespace(cluster),
+      labels: { ...clusterLabels(cluster), [labelComponent]: component },
+      annotations: { [annotationTemplate]: digestOf({ template, order }) },
+      ownerReferences: [controllerRef(cluster)],
+    },
+    spec: { backoffLimit: 0, template },
+  };
+}
+
+/**
+ * The member's pod, whose containers mount nothing and only print the version. It still names the claim, so
+ * the scheduler keeps it to the volume's nodes. The standby's pod has met the rules about other pods, and would now count in them.
+ */
+function idlePod(member: V1PodSpec, image: string): V1PodSpec {
+  const { initContainers = [], affinity, topologySpreadConstraints: _, ...pod } = member;
+  const sidecars = initContainers.filter((it) => it.restartPolicy === "Always");
+  return {
+    ...pod,
+    ...(affinity?.nodeAffinity && { affinity: { nodeAffinity: affinity.nodeAffinity } }),
+    containers: [...pod.containers, ...sidecars].map(
+      ({ name, resources = {}, securityContext = {} }) => ({
+        ...{ name, image, resources, securityContext },
+        imagePullPolicy: "IfNotPresent",
+        args: ["version"],
+      }),
+    ),
+    restartPolicy: "Never",
+    terminationGracePeriodSeconds: 1,
+  };
+}

@@ -1,0 +1,29 @@
+/** Refusals that keep a switchover from ending on a side that cannot serve, or that lacks the clients' writes. */
+
+import { takeOverRefusal } from "../../operator/cluster/objects/index.ts";
+import { hasReason, hasReopenedSince, runbookOf } from "../../operator/types/index.ts";
+import { Refusal } from "../context.ts";
+import { successorOf } from "./position.ts";
+import type { SwitchSides } from "./sides.ts";
+
+/** The source's own figure covers a standby whose operator or image reports no size. */
+export function checkRoom({ from, to }: SwitchSides): void {
+  const { problems, volumeSize } = to.cluster.status ?? {};
+  const cause =
+    problems?.find((it) => hasReason(it, "StandbyLacksRoom"))?.message ??
+    takeOverRefusal(to.cluster, from.cluster.status?.quota?.usedBytes ?? 0, volumeSize);
+  if (cause !== undefined) throw new Refusal(`${to.title} could not serve: ${cause}`);
+}
+
+/** In either direction, the next step would be to make the reopened side a standby. */
+export function checkNotReopened(sides: SwitchSides): void {
+  for (const each of [sides, { ...sides, from: sides.to, to: sides.from }]) {
+    const { from, to } = each;
+    const successor = successorOf(each);
+    if (!successor || !hasReopenedSince(from.cluster, successor)) continue;
+    if (from.cluster.status?.demotion !== undefined) continue;
+    throw new Refusal(
+      `keep ${from.title}, and create ${to.title} again as its standby: ${from.title} was reopened, and only it has the writes since. To give those up instead, see ${runbookOf("cluster", "SuccessorFound")}`,
+    );
+  }
+}
