@@ -1,9 +1,11 @@
 // The health check that docs/install.md gives to Argo CD, run on what the operator writes.
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { SharedStorage, Site, standbySpec } from "./handover/site.ts";
 import { harm } from "./losses.ts";
 import { reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
@@ -66,4 +68,22 @@ test("Argo CD's health check tells what the operator's status says", () => {
   for (const name of [...world.pods.keys()].slice(0, 2)) harm(world, name, "emptied");
   run(world);
   assert.match(health(world), /^Degraded: \w+: /);
+});
+
+test("a standby is healthy, and so is a closed source once its standby has taken over", () => {
+  const storage = new SharedStorage();
+  const [a, b] = [new Site("a", storage), new Site("b", storage, standbySpec({}))];
+  for (const site of [a, b]) run(site);
+  assert.match(health(b), /^Healthy: .*standby/);
+  b.edit(standbySpec({ takeOver: "x" }));
+  for (const site of [b, b]) run(site);
+  assert.match(health(b), /^Healthy: .*ready to take over/);
+  a.edit({ handover: { id: "x", standby: "ns/b" } });
+  for (const site of [a, a]) run(site);
+  assert.match(health(a), /^Progressing: .*closed/);
+  a.nowMs += 60_000;
+  run(a);
+  assert.match(health(a), /^Degraded: NobodyServes/);
+  for (const site of [b, b, a, a]) run(site);
+  assert.match(health(a), /^Healthy: .*ns\/b has taken over/);
 });
