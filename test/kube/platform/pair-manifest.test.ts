@@ -15,6 +15,7 @@ import {
 } from "../../../rigs/kube/environment.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
+import { resources } from "../../../src/operator/types/index.ts";
 import { checkSharedArchive } from "../../../src/plugin/switchover/archives.ts";
 import { sendIfKept } from "../../../src/plugin/switchover/changes.ts";
 import { certificateFaults, userFaults } from "../../../src/plugin/switchover/clients.ts";
@@ -30,8 +31,9 @@ const manifest = readFileSync(join(examples, "pair.yaml"), "utf8");
 async function applyToBoth(text: string): Promise<void> {
   const file = join(server.folder, "pair.yaml");
   writeFileSync(file, text);
-  await kubectl("-n", "shop", "apply", "-f", file, "--server-side");
-  await kubectl("-n", "dr", "apply", "-f", file);
+  for (const flags of [["-n=shop", "--server-side"], ["-n=dr"]]) {
+    assert.doesNotMatch(await kubectl("apply", "-f", file, ...flags), /error|invalid/i);
+  }
 }
 
 function sideIn(namespace: string): Promise<SwitchSide> {
@@ -55,9 +57,12 @@ async function sharesSecrets(): Promise<void> {
   }
   await applyToBoth(manifest);
   await using _ = startOperator([noElection]);
-  for (const name of ["orders-client", "app-credentials"]) {
-    await until(`Secret ${name}`, async () => readSecret(await sideIn("shop"), name));
-  }
+  const clientSecret = (namespace: string) =>
+    until("the clients' Secret", async () => readSecret(await sideIn(namespace), "orders-client"));
+  const [{ data }] = await Promise.all([clientSecret("shop"), clientSecret("dr")]);
+  // No Job runs here, so no member starts, and the user gets no Secret from the operator.
+  const metadata = { name: "app-credentials", namespace: "shop" };
+  await api.create(resources.secrets, { apiVersion: "v1", kind: "Secret", metadata, data });
   const sides = { from: await sideIn("shop"), to: await sideIn("dr") };
   assert.deepEqual([await userFaults(sides), await certificateFaults(sides)], [[], []]);
   await checkSharedArchive(sides);
