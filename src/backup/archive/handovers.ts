@@ -39,7 +39,7 @@ const shape: Shape = {
   ...{ standby: absentOr(text), folder: absentOr(text), forcedBump: absentOr(count) },
   ...{ turn: absentOr(count), abandons: absentOr(text) },
 };
-/** A look-up reads only the outcomes that were written last. */
+/** How many outcomes are read at once. Outside a pair, only that many of the last ones count. */
 const outcomesMax = 16;
 
 const folderOf = (prefix: string): string => `${archivePrefix(prefix)}handovers/`;
@@ -118,6 +118,28 @@ export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]
   );
   return outcomes.flatMap((it) => (it?.says === "Taken" ? it : []));
 }
+
+/**
+ * All takeovers from one side of a pair. A damaged outcome may be one by `other`.
+ * It names no history, so it ends no cluster.
+ */
+export async function pairTakeovers(place: ArchivePlace, other: string): Promise<HandoverNote[]> {
+  const read = async (id: string): Promise<HandoverNote[]> => {
+    const outcome = await readHandover(place, id, "outcome");
+    if (outcome?.says !== "Damaged") return outcome?.says === "Taken" ? [outcome] : [];
+    const [, turn] = /^(?:promoted|chosen)-(\d+)$/.exec(id) ?? [];
+    if (turn !== undefined) return [{ ...outcome, standby: other, turn: Number(turn) }];
+    const ready = await readHandover(place, id, "ready");
+    return ready ? [{ ...outcome, standby: other, revision: ready.revision ?? 0 }] : [];
+  };
+  const ids = await idsWith(place, "outcome");
+  const notes: HandoverNote[][] = [];
+  while (ids.length > 0) notes.push(...(await Promise.all(ids.splice(0, outcomesMax).map(read))));
+  return notes.flat();
+}
+
+/** False for a pair's record of a promotion or of a choice. */
+export const hasClosedSource = ({ folder }: HandoverNote): boolean => folder !== undefined;
 
 /** Who has taken over, for a message. */
 export const takerOf = ({ standby }: HandoverNote): string =>

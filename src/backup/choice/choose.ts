@@ -37,7 +37,7 @@ export interface ChosenState extends ArchivedState {
   readonly remarks: readonly string[];
 }
 
-const isVerified = (it: WholeBackup): boolean =>
+export const isVerified = (it: WholeBackup): boolean =>
   it.manifest.verified !== undefined && visibleDamage(it) === undefined;
 
 const hasLog = (line: Line): boolean => windowsOf(line).length > 0;

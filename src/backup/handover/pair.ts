@@ -4,14 +4,15 @@ import {
   type ArchivePlace,
   claimHandover,
   endOf,
-  lastTakeovers,
-  manifestsOf,
   nextTurn,
   openHandovers,
   Promises,
+  pairTakeovers,
   readArchive,
 } from "../archive/index.ts";
+import { hasManifest } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/family.ts";
+import { isVerified } from "../choice/choose.ts";
 import { BackupError } from "../errors.ts";
 import { backOff } from "../interruption.ts";
 import type { Job } from "../job.ts";
@@ -48,7 +49,10 @@ export async function lookUpPair(
     await claimHandover(place, id, "outcome", { says: "Voided" });
   const promises = new Promises();
   const read = (): Promise<Sides> =>
-    Promise.all([readSide(cluster, promises, job), readSide(question.other, promises, job)]);
+    Promise.all([
+      readSide(cluster, question.other, promises, job),
+      readSide(question.other, cluster, promises, job),
+    ]);
   if (question.keep !== undefined) await recordChoice(await read(), question.keep);
   for (const begunAt = performance.now(); ; ) {
     const sides = await read();
@@ -62,7 +66,14 @@ export async function lookUpPair(
   }
 }
 
-async function readSide(cluster: NamespacedName, promises: Promises, job: Job): Promise<Side> {
+const nameOf = ({ namespace, name }: NamespacedName): string => `${namespace}/${name}`;
+
+async function readSide(
+  cluster: NamespacedName,
+  other: NamespacedName,
+  promises: Promises,
+  job: Job,
+): Promise<Side> {
   const place = storeOf({ cluster }, job);
   const catalog = await readArchive(place);
   const histories = catalog.histories.map((it) => ({
@@ -72,18 +83,18 @@ async function readSide(cluster: NamespacedName, promises: Promises, job: Job): 
     history: it.id,
     isRestorable: it.windows.length > 0,
   }));
-  const backups = manifestsOf(catalog).map((it) => ({
-    clusterID: it.cluster.clusterID,
-    sequence: sequenceOf(it),
-    revision: it.revision,
-    isRestorable: true,
+  const backups = catalog.backups.filter(hasManifest).map((it) => ({
+    clusterID: it.manifest.cluster.clusterID,
+    sequence: sequenceOf(it.manifest),
+    revision: it.manifest.revision,
+    isRestorable: isVerified(it),
   }));
   const baseless = catalog.histories.slice(-1).filter(({ windows }) => windows.length === 0);
   for (const history of baseless) promises.note(history);
   return {
-    ...{ cluster, place, name: `${cluster.namespace}/${cluster.name}` },
+    ...{ cluster, place, name: nameOf(cluster) },
     stored: [...histories, ...backups],
-    takeovers: await lastTakeovers(place),
+    takeovers: await pairTakeovers(place, nameOf(other)),
     aliveUntilAt: promises.untilAt(baseless),
   };
 }
@@ -106,7 +117,9 @@ async function recordChoice(sides: Sides, keep: "own" | "other"): Promise<void> 
     keep === "own" ? holders.includes(other.name) && !canFollow(sides) : holders.length > 1;
   if (!isNeeded) return;
   const [winner, loser] = keep === "own" ? sides : [other, own];
-  const { clusterID: abandons = "none", revision = 0 } = lastClusterOf(loser) ?? {};
+  const last = lastClusterOf(loser);
+  // A cluster that has ended is no rival, and may have the newest data.
+  const { clusterID: abandons = "none", revision = 0 } = (last?.end ? undefined : last) ?? {};
   const turn = await nextTurn([own.place, other.place]);
   const note = { says: "Taken", standby: winner.name, abandons, revision, turn } as const;
   await claimHandover(loser.place, `chosen-${turn}`, "outcome", note);
@@ -138,6 +151,15 @@ async function answer(sides: Sides, question: PairQuestion, job: Job): Promise<J
     return (reports.every(({ empty }) => empty) && reports[0]) || "A side has begun to store.";
   }
   const newest = newestAmong(sides, own.name);
+  const last = lastClusterOf(own);
+  // A base may only be damaged or deleted, and the data of an earlier turn may be months old.
+  if (newest === undefined) {
+    const message = `${own.name} has served last, but ${uri} has no verified backup of that data.`;
+    if (question.keep !== "own") throw new BackupError("NoVerifiedBackup", message);
+  } else if (newest.end && last && !last.end && last.revision > newest.revision) {
+    const message = `${own.name} has stored writes up to revision ${last.revision} in ${uri}, but their base is missing or damaged. The data that can be restored ends at revision ${newest.revision}.`;
+    if (question.keep !== "own") throw new BackupError("ArtifactMissing", message);
+  }
   const report = await restore(newest?.side === other.name ? other : own);
   if (report.empty)
     throw new BackupError("NoVerifiedBackup", `${uri} has handovers of this pair, but no backup.`);

@@ -1,6 +1,6 @@
 /** Decides which side of a pair may serve (src/backup/archive/DESIGN.md#pairs). Does no I/O, and reads no clock. */
 
-import type { HandoverNote } from "../archive/index.ts";
+import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
 
 /** A history or a backup. */
 export interface StoredByCluster {
@@ -27,37 +27,61 @@ export interface LastCluster {
   readonly end: HandoverNote | undefined;
 }
 
-const turnOf = (note: HandoverNote | undefined): number => note?.turn ?? 0;
-const byTurn = (a?: HandoverNote, b?: HandoverNote): number => turnOf(a) - turnOf(b);
+/** An outcome of an older release has no turn. It may be the later one if its revision is higher. */
+function isBefore(a: HandoverNote, b: HandoverNote): boolean {
+  if (b.turn === undefined) return false;
+  if (a.turn !== undefined) return a.turn < b.turn;
+  return b.abandons !== undefined || (a.revision ?? 0) <= (b.revision ?? 0);
+}
+
+const latestOf = (notes: readonly HandoverNote[]): HandoverNote[] =>
+  notes.filter((it) => !notes.some((later) => isBefore(it, later)));
+
+const isAbout = ({ abandons, history }: HandoverNote, stored: StoredByCluster): boolean =>
+  abandons === stored.clusterID || (history !== undefined && history === stored.history);
 
 export function lastClusterOf(side: StoredSide, among = side.stored): LastCluster | undefined {
   const { clusterID } = among.toSorted((a, b) => a.sequence - b.sequence).at(-1) ?? {};
   if (clusterID === undefined) return undefined;
   const own = side.stored.filter((it) => it.clusterID === clusterID);
   const revision = own.reduce((most, it) => Math.max(most, it.revision), 0);
-  const isOwn = ({ abandons, history }: HandoverNote): boolean =>
-    abandons === clusterID || (history !== undefined && own.some((it) => it.history === history));
-  const ends = side.takeovers.filter((it) => isOwn(it) && revision <= (it.revision ?? 0));
-  return { side: side.name, clusterID, revision, end: ends.sort(byTurn).at(-1) };
+  const ends = side.takeovers.filter(
+    (note) => own.some((it) => isAbout(note, it)) && revision <= (note.revision ?? 0),
+  );
+  return { side: side.name, clusterID, revision, end: latestOf(ends).at(-1) };
+}
+
+/** A side that takes over was a standby. So the clusters that it had by then are over, whatever they have stored. */
+function storedSinceTakeover(side: StoredSide, sides: readonly StoredSide[]): StoredByCluster[] {
+  const taken = sides
+    .flatMap(({ takeovers }) => takeovers)
+    .filter(({ standby, history }) => standby === side.name && history !== undefined);
+  const earlier = side.takeovers.filter((it) => taken.some((later) => isBefore(it, later)));
+  const named = side.stored.filter((it) => earlier.some((note) => isAbout(note, it)));
+  const sequence = named.reduce((most, it) => Math.max(most, it.sequence), 0);
+  const over = new Set(side.stored.flatMap((it) => (it.sequence <= sequence ? it.clusterID : [])));
+  return side.stored.filter(({ clusterID }) => !over.has(clusterID));
 }
 
 /** The sides that may have served last. None if nothing is stored, and two if only the user can tell. */
 export function holdersAmong(sides: readonly StoredSide[]): string[] {
-  const open = sides.flatMap((it) => lastClusterOf(it) ?? []).filter(({ end }) => !end);
-  if (open.length > 0) return open.map(({ side }) => side);
-  // The side that has taken over last has stored nothing yet.
-  const notes = sides.flatMap(({ takeovers }) => takeovers).sort(byTurn);
-  const takers = notes.filter((it) => byTurn(it, notes.at(-1)) === 0).map((it) => it.standby);
+  const open = sides
+    .flatMap((it) => lastClusterOf(it, storedSinceTakeover(it, sides)) ?? [])
+    .flatMap(({ side, end }) => (end ? [] : side));
+  // The last taker may serve before it stores. A source that had closed for it goes on only by consent.
+  const takers = latestOf(sides.flatMap(({ takeovers }) => takeovers))
+    .filter((it) => open.length === 0 || !hasClosedSource(it))
+    .map(({ standby }) => standby ?? "");
   const names = sides.map(({ name }) => name);
-  const hasStranger = takers.some((it) => !names.includes(it ?? ""));
-  return names.filter((it) => hasStranger || takers.includes(it));
+  const hasStranger = takers.some((it) => !names.includes(it));
+  return names.filter((it) => hasStranger || open.includes(it) || takers.includes(it));
 }
 
-/** The cluster with the newest data that can be restored. */
+/** The cluster with the newest data that can be restored, and that nobody has given up. */
 export function newestAmong(sides: readonly StoredSide[], holder: string): LastCluster | undefined {
-  const restorable = ({ stored }: StoredSide) => stored.filter((it) => it.isRestorable);
-  const rank = ({ side, end }: LastCluster): number =>
-    end ? turnOf(end) : Number.MAX_SAFE_INTEGER - Number(side !== holder);
+  const restorable = (side: StoredSide): StoredByCluster[] =>
+    storedSinceTakeover(side, sides).filter((it) => it.isRestorable);
+  const rank = ({ side, end }: LastCluster): number => (end ? 0 : side === holder ? 2 : 1);
   return sides
     .flatMap((it) => lastClusterOf(it, restorable(it)) ?? [])
     .filter(({ end }) => end?.abandons === undefined)

@@ -5,6 +5,7 @@ import {
   type ArchivedHistory,
   type ArchivePlace,
   endOf,
+  hasClosedSource,
   lastTakeovers,
   promotionIn,
   resolveTarget,
@@ -101,7 +102,7 @@ export async function withHandovers(
   { gaps, windows }: TimeLine,
 ): Promise<readonly ListedGap[]> {
   if (!gaps.some(({ cause }) => cause === "Replaced")) return gaps;
-  const planned = (await lastTakeovers(place)).filter(({ standby }) => standby !== undefined);
+  const planned = (await lastTakeovers(place)).filter((it) => it.standby && hasClosedSource(it));
   return gaps.map((gap) => {
     const before = windows.findLast(({ to }) => to === gap.from);
     const next = histories[histories.findIndex(({ id }) => id === before?.history) + 1];

@@ -99,6 +99,7 @@ function withAdvice(f: Facts, { kind, message }: NoBackup): string {
     return `${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
   if (hasReason(report, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
     return `${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
+  if (hasReason(report, "ArtifactMissing")) return `${message}. To accept that loss, ${force}`;
   if (!hasReason(report, "SidesDiverged")) return message;
   return `${message}. If the clients use ${other}, ${howToConsent("follow", f.cluster)}. Otherwise stop that side, and ${force}`;
 }
