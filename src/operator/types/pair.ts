@@ -30,18 +30,25 @@ export type PairAction = "promote" | "force" | "reopen" | "follow";
 /** The fields of an EtcdCluster that the functions below read. */
 interface PairSide extends Pick<KubeObject, "metadata"> {
   readonly spec: { readonly pair?: PairSpec };
-  readonly status?: { readonly clusterToken?: string; readonly handover?: ClusterHandover };
+  readonly status?: {
+    readonly clusterToken?: string;
+    readonly clusterID?: string;
+    readonly handover?: ClusterHandover;
+  };
 }
 
 /** It names the cluster's present members or handover, so it works once and on one side. */
-export const consentFor = (action: PairAction, { status }: PairSide): string =>
-  `${action}-${action === "reopen" ? status?.handover?.id : status?.clusterToken?.slice(0, 8)}`;
+export function consentFor(action: PairAction, { status }: PairSide): string {
+  if (action === "reopen") return `${action}-${status?.handover?.id}`;
+  // A side keeps its token from its look-up until it has served, and must not give up those later writes.
+  const stage = action === "follow" && status?.clusterID === undefined ? "-start" : "";
+  return `${action}-${status?.clusterToken?.slice(0, 8)}${stage}`;
+}
 
 export const consentsTo = (action: PairAction, cluster: PairSide): boolean =>
   cluster.spec.pair?.consent === consentFor(action, cluster);
 
-export const sideOf = ({ metadata }: PairSide): string =>
-  `${metadata.namespace}/${metadata.name}`;
+export const sideOf = ({ metadata }: PairSide): string => `${metadata.namespace}/${metadata.name}`;
 
 export const otherSideOf = (cluster: PairSide): string | undefined =>
   cluster.spec.pair?.sides.find((side) => side !== sideOf(cluster));

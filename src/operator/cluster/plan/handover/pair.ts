@@ -25,13 +25,14 @@ import {
 } from "../recovery/bootstrap-restore.ts";
 import { type LookUp, lookUp, type NoBackup } from "../recovery/look-up.ts";
 import { withWarning } from "../recovery/phases.ts";
+import { tellStandby } from "../recovery/standby.ts";
 import type { Plan } from "../types.ts";
 import { pairRestore, pairSchedule, takeOverRefusal } from "./pair-steps.ts";
 
 /** The flags that only a side without members gives to its look-up. */
 function choiceFlags({ cluster, status }: Facts): string[] {
   if (hasFormed(status)) return [];
-  if (consentsTo("force", cluster) && !status.pair?.yields) return ["--keep=own"];
+  if (consentsTo("force", cluster)) return ["--keep=own"];
   if (consentsTo("follow", cluster) || status.pair?.yields) return ["--keep=other"];
   // Two sides begin only if their manifests differ in both fields.
   const isFirst = cluster.spec.pair?.sides[0] === sideOf(cluster);
@@ -46,27 +47,46 @@ function askStorage(f: Facts, schedule: EtcdBackupSchedule): { job: Job; result:
   const search = { ...reader, storage: source.location, command };
   const job = buildLookUpJob(cluster, cluster, search, f.context.defaultImage);
   const result = lookUp(search, job, f.observed.lookUpJob);
+  if (result.kind !== "failed") return { job, result };
+  return { job, result: { ...result, message: imageAdvice(f) ?? result.message } };
+}
+
+function imageAdvice(f: Facts): string | undefined {
   const { report } = f.observed.lookUpJob ?? {};
-  const needed = result.kind === "failed" && report && neededRelease(report, "pair");
-  if (!needed) return { job, result };
-  const message = `set spec.version or spec.image to ${needed}: the cluster's image is too old for spec.pair`;
-  return { job, result: { ...result, message } };
+  const needed = report && neededRelease(report, "pair");
+  return (
+    needed &&
+    `set spec.version or spec.image to ${needed}: the cluster's image is too old for spec.pair`
+  );
 }
 
 /** A restore, an import or a takeover that began before the cluster had spec.pair goes on. */
 function needsStart(f: Facts): boolean {
   const seed = f.members.find((m) => m.name === f.status.seed);
-  if (f.cluster.spec.pair === undefined || f.status.pair?.start === "New") return false;
+  if (f.status.pair?.start === "New") return false;
   if (seed?.volume?.joinOrder !== undefined || f.status.import !== undefined) return false;
   const t = f.status.transition;
   return f.status.pair !== undefined || t === undefined || t.restore?.standby !== undefined;
 }
 
+/** Only spec.bootstrap.restore can take the place of spec.pair on a side that has found stored data. */
+function withoutPair(f: Facts): Plan | undefined {
+  const { restore } = f.cluster.spec.bootstrap ?? {};
+  const substitute = f.status.pair?.start === "Restore" ? restore : restore?.standby;
+  if (f.status.pair === undefined || substitute !== undefined) return undefined;
+  const message =
+    "put spec.pair back: the spec has lost it, and this side gets its data from the pair's storage. To give this side up, delete the EtcdCluster";
+  return tellStandby(f) ?? stopPlan("InvalidSpec", message);
+}
+
 /** Latches how a side without members begins. No seed is filled before that. */
 export function pairStart(f: Facts): Plan | undefined {
   if (!needsStart(f)) return undefined;
+  if (f.cluster.spec.pair === undefined) return withoutPair(f);
   const schedule = pairSchedule(f.observed);
-  if (typeof schedule === "string") return stopPlan("RestoreSourceMissing", schedule);
+  // A standby that stops here starts no member, so its pod must not answer a handover.
+  if (typeof schedule === "string")
+    return tellStandby(f) ?? stopPlan("RestoreSourceMissing", schedule);
   const restore = pairRestore(f.cluster, schedule);
   const isRestoring = bootstrapTransition(f)?.request === bootstrapRequest(restore);
   if (f.status.pair?.start === "Standby" || isRestoring) return undefined;
@@ -136,5 +156,5 @@ export function pairProblem(f: Facts): Problem | undefined {
   const other = otherSideOf(f.cluster);
   const why = result.kind === "found" ? "The newest data is this side's" : result.message;
   const message = `check ${other} and its schedule: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${howToConsent("reopen", f.cluster)}`;
-  return { reason: "NobodyServes", message };
+  return blocked(imageAdvice(f)) ?? { reason: "NobodyServes", message };
 }
