@@ -60,7 +60,7 @@ async function sharesSecrets(): Promise<void> {
   const clientSecret = (namespace: string) =>
     until("the clients' Secret", async () => readSecret(await sideIn(namespace), "orders-client"));
   const [{ data }] = await Promise.all([clientSecret("shop"), clientSecret("dr")]);
-  // No Job runs here, so no member starts, and the user gets no Secret from the operator.
+  // This operator manages no users. A full one copies the CA from that Secret.
   const metadata = { name: "app-credentials", namespace: "shop" };
   await api.create(resources.secrets, { apiVersion: "v1", kind: "Secret", metadata, data });
   const sides = { from: await sideIn("shop"), to: await sideIn("dr") };
