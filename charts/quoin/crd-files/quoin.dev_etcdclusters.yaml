@@ -1819,6 +1819,7 @@ spec:
                     stored: {type: boolean, description: "The storage has the last entry, so the standby can take over without this cluster."}
                     ifVoided: {type: boolean, description: "Nobody has consented to this reopening, so the cluster stays closed unless the handover is void."}
                     bumped: {type: boolean, description: "Whether the reopening made the revision jump."}
+                    reopenedRevision: {type: integer, format: int64, description: "The revision with which the cluster last reopened, after an earlier handover had closed it."}
                     message: {type: string, description: "What the handover waits for, or why it has failed."}
                 usedHandovers:
                   description: The IDs of spec.handover, and those of takeOver as takeOver/ID, that have acted. They do not act again.

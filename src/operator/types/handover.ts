@@ -37,6 +37,8 @@ export interface ClusterHandover {
   readonly ifVoided?: boolean;
   /** Reopened: whether the revision has jumped, because the cluster had closed. */
   readonly bumped?: boolean;
+  /** The revision with which the cluster last reopened, after an earlier handover had closed it. */
+  readonly reopenedRevision?: number;
   /** What the handover waits for, or why it has failed. */
   readonly message?: string;
 }
@@ -79,13 +81,18 @@ export function isClosed(cluster: WithHandover): boolean {
   );
 }
 
+/** The revision with which the cluster last went on after it had closed. */
+export function lastReopening(cluster: WithHandover): number | undefined {
+  const { phase, bumped, revision, reopenedRevision } = cluster?.status?.handover ?? {};
+  return phase === "Reopened" && bumped ? revision : reopenedRevision;
+}
+
 /** Whether the cluster has reopened since the last write that its successor has. Its clients were then meant to stay. */
 export function hasReopenedSince(
   cluster: WithHandover,
   successor: { readonly revision: number },
 ): boolean {
-  const { phase, bumped, revision = 0 } = cluster?.status?.handover ?? {};
-  return phase === "Reopened" && bumped === true && successor.revision < revision;
+  return successor.revision < (lastReopening(cluster) ?? 0);
 }
 
 /** The cluster is closed, or may be closed at any moment. */

@@ -4,6 +4,7 @@ import {
   type EtcdCluster,
   isClosed,
   isPrimary,
+  lastReopening,
   otherSideOf,
   runbookOf,
   sideOf,
@@ -23,7 +24,7 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   const follow = (successor: string): string =>
     `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
   // After a reopening, the operator knows which side has the clients' writes.
-  if (phase === "Reopened" && isSuperseded(cluster))
+  if (lastReopening(cluster) !== undefined && isSuperseded(cluster))
     return [conditionOf(cluster, "Superseded")?.message ?? ""];
   if (cluster.status?.standby !== undefined) return [];
   const agrees = cluster.spec.pair ? " names itself as the primary and" : "";

@@ -1,6 +1,6 @@
 /** Refusals that keep a switchover from ending on a side that cannot serve, or that lacks the clients' writes. */
 
-import { takeOverRefusal } from "../../operator/cluster/objects/index.ts";
+import { standbySizeRefusal } from "../../operator/cluster/objects/index.ts";
 import { hasReason, hasReopenedSince, runbookOf } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { successorOf } from "./position.ts";
@@ -11,7 +11,7 @@ export function checkRoom({ from, to }: SwitchSides): void {
   const { problems, volumeSize } = to.cluster.status ?? {};
   const cause =
     problems?.find((it) => hasReason(it, "StandbyLacksRoom"))?.message ??
-    takeOverRefusal(to.cluster, from.cluster.status?.quota?.usedBytes ?? 0, volumeSize);
+    standbySizeRefusal(to.cluster, from.cluster.status?.quota?.usedBytes ?? 0, volumeSize);
   if (cause !== undefined) throw new Refusal(`${to.title} could not serve: ${cause}`);
 }
 

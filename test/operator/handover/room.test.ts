@@ -202,6 +202,11 @@ test("a successor reports that it does not serve, and its reopened source is the
   settle(a, b);
   assert.deepEqual(problems(b), []);
   assert.match(a.says("Superseded"), /keep the clients here, and delete the successor ns\/b/);
+  // A side of a pair that is not the primary begins the next handover at once.
+  a.edit({ handover: { ...handover, id: "y", reopen: false } });
+  settle(a);
+  assert.equal(a.cluster.status?.handover?.phase, "Preparing");
+  assert.match(a.says("Superseded"), /keep the clients here/);
   // This one was promoted after the reopening.
   a.successor = { cluster: "ns/b", revision: a.revision };
   settle(a);

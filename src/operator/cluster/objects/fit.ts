@@ -60,7 +60,7 @@ export function standbyQuotaBytes(cluster: EtcdCluster, volumeSize = "0"): numbe
 }
 
 /** Why a standby would refuse puts. `usedBytes` include past revisions, which a takeover keeps. */
-export function takeOverRefusal(
+export function standbySizeRefusal(
   cluster: EtcdCluster,
   usedBytes: number,
   volumeSize: string | undefined,

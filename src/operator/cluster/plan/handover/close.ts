@@ -11,6 +11,7 @@ import {
   hasReason,
   isClosed,
   isHandingOver,
+  lastReopening,
 } from "../../../types/index.ts";
 import { annotationTemplate, buildHandoverJob, handoverCommand } from "../../objects/index.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
@@ -34,7 +35,11 @@ function enter(f: Facts, next: Omit<ClusterHandover, "since">, why: string): Pla
   const kept = { ...rest, ...(ifVoided && next.phase === "Reopening" && { ifVoided }) };
   const hasEnded = next.phase === "Withdrawn" || next.phase === "Failed";
   const handover = { ...kept, since: f.context.now, ...(hasEnded && { message: why }) };
-  const set = { handover, ...markUsed(f, next.id) };
+  const reopenedRevision = lastReopening(f.cluster);
+  const set = {
+    handover: { ...handover, ...(reopenedRevision && { reopenedRevision }) },
+    ...markUsed(f, next.id),
+  };
   return stepPlan({ kind: "latch", set }, reasonIn(next), `handover ${next.id}: ${why}`);
 }
 

@@ -11,7 +11,7 @@ import {
   followingMemoryMiB,
   quotaBytes,
   standbyQuotaBytes,
-  takeOverRefusal,
+  standbySizeRefusal,
 } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts.ts";
 import { warnedShare } from "../quota.ts";
@@ -98,7 +98,7 @@ function podObstacle(f: Facts): string | undefined {
 export function standbyRoomProblem(f: Facts): Problem | undefined {
   if (!isWaiting(f)) return undefined;
   const { usedBytes = 0 } = f.observed.standby ?? {};
-  const causes = [takeOverRefusal(f.cluster, usedBytes, volumeSize(f)), podObstacle(f)];
+  const causes = [standbySizeRefusal(f.cluster, usedBytes, volumeSize(f)), podObstacle(f)];
   const message = causes.filter((it) => it !== undefined).join("; ");
   return message === "" ? undefined : { reason: "StandbyLacksRoom", message };
 }
