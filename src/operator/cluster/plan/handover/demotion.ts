@@ -11,6 +11,7 @@ import {
   hasFormed,
   hasReason,
   hasReopenedSince,
+  howToConsent,
   isHandedOver,
   lacksEncryption,
   optionsOf,
@@ -51,11 +52,14 @@ function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule })
 export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   const successor = findSuccessor(f);
   if (successor === undefined) return undefined;
+  const follow = f.cluster.spec.pair
+    ? howToConsent("follow", f.cluster)
+    : `set standby.replaces to "${f.status.clusterID}"`;
   if (hasReopenedSince(f.cluster, successor)) {
-    const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first`;
+    const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
     return { reason: "SuccessorFound", message };
   }
-  const message = `move the clients, then set standby.replaces to "${f.status.clusterID}" or delete this cluster: ${successor.cluster} was promoted from it, and has its writes up to revision ${successor.revision}`;
+  const message = `move the clients, then ${follow} or delete this cluster: ${successor.cluster} was promoted from it, and has its writes up to revision ${successor.revision}`;
   return { reason: "SuccessorFound", message };
 }
 

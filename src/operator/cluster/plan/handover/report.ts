@@ -7,6 +7,7 @@ import {
   isClosed,
   isHandingOver,
   type Problem,
+  sideOf,
 } from "../../../types/index.ts";
 import { handoverJobName } from "../../objects/index.ts";
 import { type Facts, isBriefSilence, waitPlan } from "../facts.ts";
@@ -62,7 +63,7 @@ function specProblem(f: Facts): string | undefined {
   if (h?.phase === "Failed" && asked?.id === h.id)
     return `give spec.handover and the standby's takeOver a new ID: ${h.message}`;
   if (newHandover(f) === undefined || f.status.demotion !== undefined) return undefined;
-  if (isClosed(f.cluster)) return `${howToReopen(h)}: handover ${h?.id} has closed the cluster`;
+  if (isClosed(f.cluster)) return `${howToReopen(f)}: handover ${h?.id} has closed the cluster`;
   return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
 }
 
@@ -70,7 +71,7 @@ function specProblem(f: Facts): string | undefined {
 function outage(f: Facts): string | undefined {
   const logged = presentJob(f) && f.observed.handover?.logged;
   if (f.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
-  return `mend the cause, or ${howToReopen(f.status.handover)}: no cluster serves. ${logged.problem}`;
+  return `mend the cause, or ${howToReopen(f)}: no cluster serves. ${logged.problem}`;
 }
 
 /** What keeps spec.handover or standby.replaces from being carried out. */
@@ -79,8 +80,10 @@ export function handoverProblem(f: Facts): Problem | undefined {
   return message === undefined ? undefined : { reason: "HandoverBlocked", message };
 }
 
-const howToReopen = (h: ClusterHandover | undefined): string =>
-  `set spec.handover to {id: ${h?.id}, standby: ${h?.standby ?? "none/none"}, reopen: true}`;
+const howToReopen = ({ cluster, status: { handover: h } }: Facts): string =>
+  cluster.spec.pair
+    ? `set spec.pair.primary to ${sideOf(cluster)}`
+    : `set spec.handover to {id: ${h?.id}, standby: ${h?.standby ?? "none/none"}, reopen: true}`;
 
 /** What a cluster that has no other work reports during a handover, and while it is closed. */
 export function handoverWait(f: Facts): Plan | undefined {
@@ -102,11 +105,14 @@ export function handoverWait(f: Facts): Plan | undefined {
   }
   const closed = `the cluster is closed at revision ${h.revision}`;
   if (h.phase === "HandedOver") {
-    const message = `${closed}, and ${h.standby} has taken over. To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${f.status.clusterID}"`;
+    const next = f.cluster.spec.pair
+      ? "It becomes the standby once that cluster has stored a base"
+      : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${f.status.clusterID}"`;
+    const message = `${closed}, and ${h.standby} has taken over. ${next}`;
     return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   }
   const until = presentJob(f) ? ` until ${h.standby} takes over` : "";
-  const message = `${closed}${until}${detail}. To serve again, ${howToReopen(h)}`;
+  const message = `${closed}${until}${detail}. To serve again, ${howToReopen(f)}`;
   if (until === "") return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   return { ...waitPlan("HandingOver", message, 1_000), isScheduled: true };
 }
