@@ -40,6 +40,9 @@ const closeMsMax = 60_000;
 const isAsked = ({ cluster, status: { clusterID } }: Facts): boolean =>
   clusterID !== undefined && cluster.spec.bootstrap?.restore?.standby?.replaces === clusterID;
 
+const askingField = (f: Facts): string =>
+  f.cluster.spec.pair ? "spec.pair.consent" : "standby.replaces";
+
 function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule }) | undefined {
   const found = (f.observed.handover?.schedules ?? []).flatMap((schedule) => {
     const { successor } = schedule.status?.archive ?? {};
@@ -68,7 +71,7 @@ export function demotionRefusal(f: Facts): string | undefined {
   const { demotion: begun, transition, hibernation } = f.status;
   if (!isAsked(f) || begun !== undefined) return undefined;
   const refused = (advice: string, why: string): string =>
-    `${advice}: standby.replaces has no effect, because ${why}`;
+    `${advice}: ${askingField(f)} has no effect, because ${why}`;
   if (f.cluster.spec.bootstrap?.restore?.standby?.promote !== undefined)
     return refused("remove standby.promote", "the new standby would be promoted at once");
   const source = f.observed.bootstrapSource;
@@ -100,7 +103,7 @@ export function demotion(f: Facts): Plan | undefined {
   if (d === undefined) return isAsked(f) && !demotionRefusal(f) ? begin(f) : undefined;
   if (!isAsked(f)) {
     const set = { demotion: undefined };
-    return stepPlan({ kind: "latch", set }, reason, "standby.replaces was withdrawn");
+    return stepPlan({ kind: "latch", set }, reason, `${askingField(f)} was withdrawn`);
   }
   if (d.phase === "Closing") return close(f, d);
   if (d.phase === "BackingUp") return backUp(f, d);

@@ -4,6 +4,7 @@ import type { Problem } from "../../../types/index.ts";
 import { forQuota } from "../../objects/index.ts";
 import { type Facts, msSince } from "../facts.ts";
 import { msInPhase } from "../recovery/phases.ts";
+import { withoutStorage } from "./report.ts";
 
 /** Each side's part of a takeover needs seconds. */
 const pauseMsMax = 60_000;
@@ -14,7 +15,7 @@ function onSource(f: Facts): string | undefined {
   if (h?.standby === undefined || h.revision === undefined || demotion) return undefined;
   if (h.phase !== "Closed" && h.phase !== "Reopening") return undefined;
   if (msSince(f, h.since) < pauseMsMax) return undefined;
-  return `look at the status of ${h.standby}: this cluster is still closed for handover ${h.id}, and that one is not known to serve`;
+  return `look at the status of ${h.standby}: this cluster is still closed for handover ${h.id}, and that one is not known to serve${withoutStorage(f)}`;
 }
 
 /** The client Service selects the seed once it is validated. A promotion has closed no source. */

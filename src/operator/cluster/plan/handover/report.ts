@@ -4,6 +4,7 @@ import { neededRelease } from "../../../../backup/index.ts";
 import {
   type ClusterHandover,
   hasReason,
+  howToConsent,
   isClosed,
   isHandingOver,
   type Problem,
@@ -44,7 +45,11 @@ function jobProblem(f: Facts): string | undefined {
   if (found?.controlled === false) return `delete Job ${name}: this cluster does not control it`;
   const job = presentJob(f);
   if (job === undefined) {
-    if (handoverSchedule(f) !== undefined || f.cluster.spec.handover === undefined)
+    if (
+      handoverSchedule(f) !== undefined ||
+      f.cluster.spec.handover === undefined ||
+      f.cluster.spec.pair
+    )
       return undefined;
     return "name a schedule of this cluster in spec.handover.scheduleRef: it must have spec.continuous, and its storage must be the standby's source";
   }
@@ -85,6 +90,12 @@ const howToReopen = ({ cluster, status: { handover: h } }: Facts): string =>
     ? `set spec.pair.primary to ${sideOf(cluster)}`
     : `set spec.handover to {id: ${h?.id}, standby: ${h?.standby ?? "none/none"}, reopen: true}`;
 
+/** Ends the message of a reopening that has to void its handover first. */
+export const withoutStorage = ({ cluster, status: { handover: h } }: Facts): string =>
+  h?.ifVoided
+    ? `. If the storage stays out of reach, make sure that ${h.standby} does not serve, and ${howToConsent("reopen", cluster)}`
+    : "";
+
 /** What a cluster that has no other work reports during a handover, and while it is closed. */
 export function handoverWait(f: Facts): Plan | undefined {
   const h = handoverStatus(f);
@@ -94,11 +105,11 @@ export function handoverWait(f: Facts): Plan | undefined {
   if (isWithdrawn(f))
     return waitPlan("HandingOver", `withdrawing handover ${h.id}: waiting for Job ${job} to end`);
   if (h.phase === "Reopening")
-    return waitPlan("Reopening", `waiting for Job ${job}${detail}`, 1_000);
+    return waitPlan("Reopening", `waiting for Job ${job}${detail}${withoutStorage(f)}`, 1_000);
   if (h.phase === "Preparing") {
     const what =
       presentJob(f) || mayClose(f)
-        ? `${h.standby} can take over`
+        ? `${h.standby} ${f.cluster.spec.pair ? "names itself as the primary and " : ""}can take over`
         : "the members are settled and awake";
     const message = `handover ${h.id} closes the cluster once ${what}${detail}`;
     return { ...waitPlan("HandingOver", message), isScheduled: true };

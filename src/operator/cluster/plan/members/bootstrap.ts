@@ -261,7 +261,8 @@ function foundVolumes(f: Facts): Plan {
     "they belong to more than one cluster; ",
   ];
   const { restore, import: imported } = f.cluster.spec.bootstrap ?? {};
-  const fresh = restore ? "restore the backup" : imported ? "import anew" : "start empty";
+  const alone = restore ? "restore the backup" : imported ? "import anew" : "start empty";
+  const fresh = f.cluster.spec.pair ? "take the pair's data from the storage" : alone;
   return stopPlan(
     "VolumesFound",
     `set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (${fresh}, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,

@@ -4,7 +4,7 @@
  */
 
 import { takeOverText } from "../../../../backup/index.ts";
-import { type ClusterStandby, releaseWith } from "../../../types/index.ts";
+import { type ClusterStandby, howToConsent, releaseWith, sideOf } from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
@@ -54,7 +54,11 @@ function annotatePod(f: Facts): Plan | undefined {
   const annotations = { [annotationPromote]: promote ?? null };
   const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
   if (promote !== promotion(f))
-    return stepPlan(step, "Standby", `asking pod ${pod.name} to wait for handover ${id}`);
+    return stepPlan(
+      step,
+      "Standby",
+      `asking pod ${pod.name} to wait for ${f.cluster.spec.pair ? "a handover" : `handover ${id}`}`,
+    );
   return promote === undefined
     ? stepPlan(step, "Standby", `withdrawing the promotion from pod ${pod.name}`)
     : stepPlan(step, "Promoting", `asking pod ${pod.name} for the promotion (${promote})`);
@@ -110,7 +114,10 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
   if (id !== undefined) {
     const isReady = state === "AwaitingHandover";
     const work = hasShownRoom(f) && !standbyRoomProblem(f) ? "catches up" : "waits for room";
-    const message = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} by handover ${id}`;
+    const how = f.cluster.spec.pair
+      ? `once that side names ${sideOf(f.cluster)} as the primary. If that side is lost, ${howToConsent("promote", f.cluster)}`
+      : `by handover ${id}`;
+    const message = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} ${how}`;
     return { reason: isReady ? state : "Standby", message, busy: false, requeueMs: 2_000 };
   }
   const used = f.cluster.spec.bootstrap?.restore?.standby?.takeOver
@@ -128,5 +135,9 @@ const sourceName = (f: Facts): string => following(f)?.restore?.source.location.
 const command = ({ cluster: { metadata } }: Facts): string =>
   `kubectl quoin -n ${metadata.namespace} promote ${metadata.name}`;
 
-const consentMessage = (f: Facts): string =>
-  `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, set standby.promote to Force, or run ${command(f)} --force. To stay a standby, remove standby.promote`;
+function consentMessage(f: Facts): string {
+  const [force, field] = f.cluster.spec.pair
+    ? [howToConsent("force", f.cluster), "spec.pair.consent"]
+    : ["set standby.promote to Force", "standby.promote"];
+  return `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, ${force}, or run ${command(f)} --force. To stay a standby, remove ${field}`;
+}
