@@ -154,6 +154,10 @@ export interface StandbyStatus {
   readonly problem?: string;
   readonly history?: string;
   readonly revision?: number;
+  /** Sentences about newer writes that the storage shows, and that a promotion would leave behind. */
+  readonly lacks?: string;
+  /** `<namespace>/<name>` of a cluster that has taken over from the source, and has stored its writes. */
+  readonly successor?: string;
   /** The standby has every write that was acknowledged before this time. */
   readonly replayedTime?: string;
   /** How far `replayedTime` is behind what the source should have stored by now. */

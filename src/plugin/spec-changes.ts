@@ -1,8 +1,6 @@
-/** `kubectl quoin hibernate`, `restart`, `move-leader`, `promote` and `approve`. Each patches the cluster's spec. */
+/** `kubectl quoin hibernate`, `restart`, `move-leader` and `approve`. Each patches the cluster's spec. */
 
 import { UsageError } from "../cli/index.ts";
-import { promotionWarning } from "../operator/cluster/observe/index.ts";
-import { KubeError } from "../operator/runtime/index.ts";
 import {
   conditionOf,
   type EtcdBackupSchedule,
@@ -13,17 +11,16 @@ import {
   isStandby,
   resources,
 } from "../operator/types/index.ts";
-import { readNamed, readReferring } from "./cluster-objects.ts";
+import { readNamed } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { checkKept } from "./dropped-fields.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
-import { isSourceAlive } from "./status/archive.ts";
 
 type End = Story<EtcdCluster>["end"];
 
-interface SpecChange {
+export interface SpecChange {
   readonly field: keyof EtcdClusterSpec;
   /** A merge patch of the field. */
   readonly value: object;
@@ -58,7 +55,11 @@ export async function hibernate(line: CommandLine, context: CommandContext): Pro
     const isUp = conditionOf(now, "Available")?.status === "True" && !now.status?.hibernation;
     return isUp ? { ok: true, text: "Available" } : undefined;
   };
-  return apply({ field: "hibernation", value: { enabled, ...backup }, done, end }, line, context);
+  return changeSpec(
+    { field: "hibernation", value: { enabled, ...backup }, done, end },
+    line,
+    context,
+  );
 }
 
 async function checkSchedule(
@@ -81,67 +82,6 @@ export const restart = (line: CommandLine, context: CommandContext): Promise<num
 export const moveLeader = (line: CommandLine, context: CommandContext): Promise<number> =>
   request("leaderChange", "leader change requested", line, context);
 
-/** Promotes a standby, which has no members. For any other cluster it is the earlier name of move-leader. */
-export async function promote(line: CommandLine, context: CommandContext): Promise<number> {
-  const cluster = await unpaused(line, context);
-  const { restore, phase } = cluster.status?.transition ?? {};
-  const isPromoting = restore?.standby !== undefined && phase !== "Completed";
-  if ((isStandby(cluster) || isPromoting) && line.argument === undefined) {
-    return promoteStandby(cluster, line, context);
-  }
-  if (line.flags.force) {
-    throw new Refusal(
-      `remove --force: it is for a standby, and takes no member. ${line.cluster}: ${doing(cluster)}`,
-    );
-  }
-  return moveLeader(line, context);
-}
-
-/** A promotion needs no permission for schedules. Without it, only the operator warns. */
-async function warnOfNoSchedule(cluster: EtcdCluster, context: CommandContext): Promise<void> {
-  const { etcdBackupSchedules: kind } = resources;
-  try {
-    const all = await readReferring<EtcdBackupSchedule>(kind, cluster.metadata.name, context);
-    const warning = promotionWarning(cluster, all);
-    if (warning !== undefined) context.stderr(`Warning: ${warning}\n`);
-  } catch (error) {
-    if (!(error instanceof KubeError)) throw error;
-  }
-}
-
-async function promoteStandby(
-  cluster: EtcdCluster,
-  line: CommandLine,
-  context: CommandContext,
-): Promise<number> {
-  const { spec, status } = cluster;
-  if (!spec.bootstrap?.restore?.standby || !status?.transition?.restore?.standby) {
-    throw new Refusal(`${line.cluster} does not follow its source now: see kubectl quoin status`);
-  }
-  if (spec.hibernation?.enabled) {
-    throw new Refusal(
-      `remove spec.hibernation from ${line.cluster} first: it would stop the new members`,
-    );
-  }
-  await warnOfNoSchedule(cluster, context);
-  const promote = line.flags.force ? "Force" : "IfSourceStopped";
-  const isAlive = isSourceAlive(status.standby, context.clock.wallMs());
-  const effect = line.flags.force
-    ? "Its later writes will not reach this cluster"
-    : "The promotion waits until it has stopped archiving; --force does not wait";
-  const done = `promotion requested${isAlive ? `. The source counts as alive. ${effect}` : ""}`;
-  const end: End = (now) => {
-    const { phase, message = "" } = now.status?.transition ?? {};
-    if (phase === "Completed") return { ok: true, text: `Promoted: ${message}` };
-    const isWithdrawn = now.spec.bootstrap?.restore?.standby?.promote === undefined;
-    return isWithdrawn && phase === "Restoring" ? replaced : undefined;
-  };
-  // A standby may still wait for a handover, and the definition allows only one of the two.
-  const isArmed = cluster.spec.bootstrap?.restore?.standby?.takeOver !== undefined;
-  const value = { restore: { standby: { promote, ...(isArmed && { takeOver: null }) } } };
-  return apply({ field: "bootstrap", value, done, end }, line, context);
-}
-
 /** A request to a standby would take effect right after its promotion. */
 function refuseStandby(cluster: EtcdCluster): void {
   if (!isStandby(cluster)) return;
@@ -163,10 +103,10 @@ export async function approve(line: CommandLine, context: CommandContext): Promi
     return now.status?.awaitingApproval === undefined ? undefined : replaced;
   };
   const done = `change ${approved} approved`;
-  return apply({ field: "updateStrategy", value: { approved }, done, end }, line, context);
+  return changeSpec({ field: "updateStrategy", value: { approved }, done, end }, line, context);
 }
 
-const replaced = { ok: false, text: "a later change of the spec has replaced this one" };
+export const replaced = { ok: false, text: "a later change of the spec has replaced this one" };
 
 export const isSeen = ({ metadata, status }: EtcdCluster): boolean =>
   status?.observedGeneration === metadata.generation;
@@ -208,7 +148,7 @@ async function request(
     return { ok: taken.phase === "Completed", text: `${taken.phase}: ${taken.message}` };
   };
   // null removes the member of an earlier request.
-  return apply({ field, value: { member: null, ...asked }, done, end }, line, context);
+  return changeSpec({ field, value: { member: null, ...asked }, done, end }, line, context);
 }
 
 /** Accepts a member's name or its pod's. */
@@ -221,7 +161,7 @@ function memberNamed({ metadata, status }: EtcdCluster, name: string): string {
 }
 
 /** A request to a paused cluster would take effect at some later time. */
-async function unpaused(line: CommandLine, context: CommandContext): Promise<EtcdCluster> {
+export async function unpaused(line: CommandLine, context: CommandContext): Promise<EtcdCluster> {
   const { api, namespace } = context;
   const cluster = await api.get<EtcdCluster>(resources.etcdClusters, namespace, line.cluster);
   if (cluster.spec.paused !== true) return cluster;
@@ -230,7 +170,7 @@ async function unpaused(line: CommandLine, context: CommandContext): Promise<Etc
   );
 }
 
-async function apply(
+export async function changeSpec(
   change: SpecChange,
   line: CommandLine,
   context: CommandContext,

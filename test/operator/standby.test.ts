@@ -114,6 +114,17 @@ test("a takeover reaches the pod, and an image that cannot take over is named", 
   assert.deepEqual([world.ask(following), world.promote], [["annotate pod"], undefined]);
 });
 
+test("a standby that is its source's successor says how to get its own data", () => {
+  const world = new StandbyWorld();
+  const lacks = "It has revision 267.";
+  world.report = { state: "Failing", problem: "Used.", revision: 40, successor: "ns/a", lacks };
+  run(world);
+  assert.match(
+    world.says("Degraded"),
+    /^True StandbyFailing: add spec.pair.*location.cluster to ns\/a.* 40\b.* 267/,
+  );
+});
+
 test("a promotion changes only the pod's annotation, and then the cluster forms and grows", () => {
   const world = new StandbyWorld();
   assert.deepEqual(world.ask(promoted("IfSourceStopped")), ["annotate pod"]);

@@ -98,10 +98,11 @@ test("a standby reloads after a mismatch and a hole, follows an emptied source o
   await work(cluster, random);
   await archiver.complete();
   standby = stack.use(new Standby(cluster, seed.flags));
+  await standby.says("the log beyond the hole", (it) => it.lacks?.includes("up to revision"));
   const { revision } = (await save(cluster)).manifest;
   await standby.says(
     "a state beyond the hole",
-    (it) => it.state === "Following" && it.revision === revision,
+    (it) => it.state === "Following" && !it.lacks && it.revision === revision,
   );
 
   await member!.stop();

@@ -6,7 +6,7 @@ import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../
 import { BackupError, isOf } from "../errors.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
-import { childrenOf, findRelatives, type Relatives } from "../look-up/relatives.ts";
+import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { StandbyOptions } from "../options.ts";
 import { earlierRestore, lockOut, type RestoreMachine } from "../restore/member.ts";
@@ -16,6 +16,7 @@ import type { JobReport } from "../types.ts";
 import { rest } from "../wake.ts";
 import { Fitness } from "./fitness.ts";
 import { Follower } from "./follower.ts";
+import { type Missed, MissedWrites, successorsOf, successorText } from "./missed.ts";
 import {
   type ImpatientDestination,
   impatient,
@@ -71,8 +72,8 @@ export async function standby(
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
-const gistOf = ({ state, problem, source }: StandbyStatus): string =>
-  `${state} ${source} ${problem}`;
+const gistOf = ({ state, problem, source, lacks }: StandbyStatus): string =>
+  `${state} ${source} ${problem} ${lacks}`;
 
 function reachedBy({ replay, note }: HeldState): ReachedPoint {
   const { index, revision } = replay.position;
@@ -88,6 +89,9 @@ class StandbyRun {
   readonly #view: ArchiveView;
   readonly #follower: Follower;
   readonly #takeover: Takeover;
+  readonly #missedWrites: MissedWrites;
+  /** Undefined until a round has ended with a state. A failure of the storage keeps the last result. */
+  #missed: Missed | undefined;
   /** Why the last round failed. */
   #problem: string | undefined;
   /** Whether the last round found nothing to load. */
@@ -113,6 +117,7 @@ class StandbyRun {
     this.#fitness = fitness;
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
+    this.#missedWrites = new MissedWrites(this.#view);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
     this.#takeover = new Takeover(this.#view, replica, fitness, o);
   }
@@ -133,6 +138,7 @@ class StandbyRun {
       const { changed } = this.#file;
       const begunAt = performance.now();
       const notes = await this.#round(begunAt);
+      if (notes === undefined) await this.#findMissed(begunAt);
       this.#lookedAt = begunAt;
       this.#isPromoting = notes !== undefined;
       this.#isWaiting = replica.held === undefined;
@@ -230,15 +236,29 @@ class StandbyRun {
   }
 
   /** A sentence for each cluster of another name that has taken over from the source. */
-  #successors({ note }: HeldState, { found }: Relatives): string[] {
-    const { store, catalog } = this.#view;
-    const own = catalog.histories.find(({ id }) => id === note.history);
-    return (own ? childrenOf({ ...store, contents: catalog }, own, found) : [])
-      .filter(({ isSuccessor }) => isSuccessor)
-      .map(
-        ({ cluster, text }) =>
-          `${cluster} has already taken over from the source (${text}), and this standby lacks its writes.`,
-      );
+  #successors({ note }: HeldState, relatives: Relatives): string[] {
+    return successorsOf(this.#view, note.history, relatives).map(successorText);
+  }
+
+  async #findMissed(lookedAt: number): Promise<void> {
+    const [{ held }, { course }] = [this.#replica, this.#follower];
+    if (held === undefined) return;
+    const source = this.#view.sourceOf([held.note.history], this.#job.nowMs(), lookedAt);
+    const isCalm = source === "Live" && this.#problem === undefined;
+    try {
+      if (!this.#isStorageFailing && this.#file.asked !== "Force")
+        this.#missed = await this.#missedWrites.find({
+          held,
+          reached: reachedBy(held),
+          course,
+          isCalm,
+        });
+    } catch (error) {
+      throwIfInterrupted(this.#job.signal);
+      if (!(error instanceof BackupError)) throw error;
+      this.#job.logger.warn("could not look for newer writes", { problem: error.message });
+    }
+    this.#missed ??= {};
   }
 
   async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
@@ -277,6 +297,7 @@ class StandbyRun {
       this.#failure() ??
       follower.mismatch ??
       follower.notice ??
+      (this.#missed?.successor && this.#missed.lacks) ??
       this.#takeover.obstacle ??
       (held && this.#lockOut(held)) ??
       (this.#isWaiting && held === undefined && view.histories.every((it) => !it.windows[0])
@@ -298,6 +319,7 @@ class StandbyRun {
     const growsUntilMs = nowMs + this.#growsUntilAt - performance.now();
     return {
       ...{ ...always, history, revision: held.replay.position.revision },
+      ...this.#missed,
       replayedTime: iso(timeMs),
       lagSeconds: Math.round((endMs - timeMs + Math.max(0, silentMs)) / 1000),
       ...(source && { source }),
@@ -327,7 +349,7 @@ class StandbyRun {
   #state(): StandbyStatus["state"] {
     if (this.#isPromoting) return "Promoting";
     if (this.#failure() !== undefined) return "Failing";
-    if (this.#replica.held === undefined) return "Loading";
+    if (this.#replica.held === undefined || this.#missed === undefined) return "Loading";
     const { asked, awaited } = this.#file;
     if (awaited !== undefined && awaited.id === this.#takeover.fitFor) return "AwaitingHandover";
     if (asked === undefined || asked === "TakeOver") return "Following";

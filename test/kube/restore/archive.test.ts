@@ -159,7 +159,7 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   await edit("spare", { bootstrap: { restore: { source: { history: "h2" } } } });
   assert.match(argsOf(await podWith("IfSourceStopped", first)), /--history=h2 /);
 
-  const { code, text } = await quoin("promote spare --force --wait --timeout=2m");
+  const { code, text } = await quoin("promote spare --force --yes --wait --timeout=2m");
   assert.match(text, /Promoted: 3 members serve.*replayed to.*No EtcdBackupSchedule/);
   const { status } = await settled("spare", 3);
   assert.deepEqual([code, status?.standby, status?.ancestors], [0, undefined, ["old"]]);

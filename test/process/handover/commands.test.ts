@@ -158,6 +158,69 @@ test("after a switchover there and back, a time in which the other name served l
   assert.match(String(listing), /Gap +the cluster handed over/);
 });
 
+test("after each switch, only the side that served last comes back without naming a loss", async () => {
+  await using first = await startCluster(1, withV2);
+  await using stack = new AsyncDisposableStack();
+  let source: ArchivedCluster = first;
+  let archiver = stack.use(new Archiver(first.flags));
+  await archiver.complete();
+  const firstStatusOf = async (name: string, text: string) => {
+    await using standby = new Standby(first, [
+      ...(await newSeed(first)).flags,
+      `--cluster=${name}`,
+    ]);
+    standby.ask(text);
+    return await standby.says("its data", (it) => it.state !== "Loading");
+  };
+  const newestOf = async (name: string) =>
+    (await runJob("newest", first.directory, `--cluster=${name}`)).report;
+  for (const [id, from, to] of [
+    ["there", "ns/c", "dr/c"],
+    ["back", "dr/c", "ns/c"],
+  ] as const) {
+    const seed = await newSeed(source);
+    const standby = stack.use(new Standby(source, [...seed.flags, `--cluster=${from}`]));
+    standby.ask(`TakeOver ${id} ${to}`);
+    await runJob(
+      "hand-over",
+      ...source.flags,
+      `--cluster=${from}`,
+      `--id=${id}`,
+      `--standby=${to}`,
+    );
+    await standby.job.ended;
+    await archiver.stop("SIGKILL");
+    assert.match(
+      (await firstStatusOf(from, "")).lacks ?? "",
+      new RegExp(`all writes to the standby ${to}`),
+    );
+    source = await serve(source, seed.member, stack);
+    archiver = stack.use(new Archiver([...source.flags, `--cluster=${to}`, `--lineage=${id}`]));
+    const { revision } = (await source.client.kv.put(id, "")).header!;
+    await archiver.complete();
+
+    for (const text of ["", `TakeOver ${id} ${to}`]) {
+      const stale = await firstStatusOf(from, text);
+      assert.deepEqual([stale.successor, stale.revision], [to, revision - 1]);
+      assert.ok(stale.problem && stale.lacks?.includes(`revision ${revision},`), stale.lacks);
+    }
+    const fresh = await firstStatusOf(to, "");
+    assert.deepEqual([fresh.lacks, fresh.revision], [undefined, revision]);
+    assert.match(
+      (await newestOf(from))?.message ?? "",
+      new RegExp(`Nothing was restored.*--cluster=${to}`),
+    );
+    assert.equal((await newestOf(to))?.point?.history, archiver.status?.history);
+  }
+
+  // This is the advice to a standby that finds itself as the successor.
+  await archiver.stop("SIGKILL");
+  const own = stack.use(new Standby(first, (await newSeed(first)).flags));
+  own.ask("IfSourceStopped");
+  const { header } = await source.client.kv.get("back");
+  assert.equal((await own.job.ended).report?.reached?.revision, header?.revision);
+});
+
 test("a source closes only for a standby that answers, and jumps when it reopens although none has taken over", async () => {
   await using cluster = await startCluster(1, withV2);
   await using archiver = new Archiver(cluster.flags);

@@ -69,8 +69,9 @@ function reportOf(logged: unknown): ClusterStandby | undefined {
     /^\d{4}-\d\d-\d\dT[\d:.]{8,18}Z$/.test(String(it)) && Date.parse(String(it)) > 0
       ? it
       : undefined;
+  const message = (it: unknown) => text(typeof it === "string" ? inResourceTerms(it) : undefined);
   const readers = {
-    problem: (it: unknown) => text(typeof it === "string" ? inResourceTerms(it) : undefined),
+    ...{ problem: message, lacks: message, successor: text },
     source: (it: unknown) => (it === "Live" || it === "Silent" ? it : undefined),
     ...{ history: text, revision: count, lagSeconds: count },
     ...{ replayedTime: time, growsUntil: time, provenTime: time },

@@ -86,6 +86,10 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
   if (status === undefined) return undefined;
   const wait = waitIn(f, status, job);
   if (status.problem === undefined) return wait;
+  if (status.successor === sideOf(f.cluster) && f.cluster.spec.pair === undefined) {
+    const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(f)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
+    return { ...wait, problem: { reason: "StandbyFailing", message } };
+  }
   // Images before 0.5 quote the promotion file that they do not understand.
   const message = /holds "TakeOver .*Write IfSourceStopped or Force to promote\./.test(
     status.problem,

@@ -1,0 +1,194 @@
+/** `kubectl quoin promote`: starts a standby, and names beforehand what `--force` leaves behind. */
+
+import { promotionWarning } from "../operator/cluster/observe/index.ts";
+import { KubeError } from "../operator/runtime/index.ts";
+import {
+  type ClusterStandby,
+  consentFor,
+  consentsTo,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  hasFormed,
+  isStandby,
+  otherSideOf,
+  resources,
+  sideOf,
+} from "../operator/types/index.ts";
+import { pause } from "../ports/index.ts";
+import { readReferring } from "./cluster-objects.ts";
+import type { CommandLine } from "./commands/line.ts";
+import { type CommandContext, Refusal } from "./context.ts";
+import {
+  changeSpec,
+  doing,
+  moveLeader,
+  problemOf,
+  replaced,
+  type SpecChange,
+  unpaused,
+} from "./spec-changes.ts";
+import { isSourceAlive } from "./status/archive.ts";
+
+/** For a cluster that has members, it is the earlier name of move-leader. */
+export async function promote(line: CommandLine, context: CommandContext): Promise<number> {
+  const cluster = await unpaused(line, context);
+  const { restore, phase } = cluster.status?.transition ?? {};
+  const isPromoting = restore?.standby !== undefined && phase !== "Completed";
+  if ((isStandby(cluster) || isPromoting || isLookingUp(cluster)) && line.argument === undefined) {
+    return promoteStandby(cluster, line, context);
+  }
+  if (line.flags.force) {
+    throw new Refusal(
+      `remove --force: it is for a standby, and takes no member. ${line.cluster}: ${doing(cluster)}`,
+    );
+  }
+  return moveLeader(line, context);
+}
+
+/** Whether a pair's side has yet to learn from the storage how it begins. */
+const isLookingUp = ({ spec, status }: EtcdCluster): boolean =>
+  spec.pair !== undefined && status?.pair?.start === undefined && !hasFormed(status);
+
+async function promoteStandby(
+  cluster: EtcdCluster,
+  line: CommandLine,
+  context: CommandContext,
+): Promise<number> {
+  const { force = false } = line.flags;
+  checkPromotable(cluster, force);
+  await warnOfNoSchedule(cluster, context);
+  if (force) await acceptLoss(await onceLoaded(cluster, line, context), line, context);
+  const waits = !force && isSourceAlive(cluster.status?.standby, context.clock.wallMs());
+  const done = [
+    "promotion requested",
+    waits &&
+      "The source counts as alive. The promotion waits until it has stopped archiving; --force does not wait",
+    cluster.spec.pair &&
+      `Set spec.pair.primary to ${sideOf(cluster)} in Git, for both sides. Otherwise this cluster hands back once ${otherSideOf(cluster)} is its standby`,
+  ];
+  return changeSpec(
+    { ...patchFor(cluster, force), done: done.filter(Boolean).join(". "), end },
+    line,
+    context,
+  );
+}
+
+function checkPromotable(cluster: EtcdCluster, force: boolean): void {
+  const { spec, status, metadata } = cluster;
+  const canAct = isLookingUp(cluster)
+    ? force && status?.clusterToken
+    : (spec.pair ?? spec.bootstrap?.restore?.standby) && status?.transition?.restore?.standby;
+  if (!canAct) {
+    throw new Refusal(`${metadata.name} does not follow its source now: see kubectl quoin status`);
+  }
+  if (spec.hibernation?.enabled) {
+    throw new Refusal(
+      `remove spec.hibernation from ${metadata.name} first: it would stop the new members`,
+    );
+  }
+}
+
+function patchFor(cluster: EtcdCluster, force: boolean): Pick<SpecChange, "field" | "value"> {
+  if (cluster.spec.pair !== undefined) {
+    const consent = consentFor(force ? "force" : "promote", cluster);
+    return { field: "pair", value: { primary: sideOf(cluster), consent } };
+  }
+  // A standby may still wait for a handover, and the definition allows only one of the two.
+  const isArmed = cluster.spec.bootstrap?.restore?.standby?.takeOver !== undefined;
+  const standby = {
+    promote: force ? "Force" : "IfSourceStopped",
+    ...(isArmed && { takeOver: null }),
+  };
+  return { field: "bootstrap", value: { restore: { standby } } };
+}
+
+const end: SpecChange["end"] = (cluster) => {
+  const { spec, status } = cluster;
+  const { phase, message = "" } = status?.transition ?? {};
+  if (phase === "Completed") return { ok: true, text: `Promoted: ${message}` };
+  if (phase === undefined && hasFormed(status))
+    return { ok: true, text: "Started without stored data" };
+  const isAsked = spec.pair
+    ? consentsTo("promote", cluster) || consentsTo("force", cluster)
+    : spec.bootstrap?.restore?.standby?.promote !== undefined;
+  return !isAsked && (phase === "Restoring" || isLookingUp(cluster)) ? replaced : undefined;
+};
+
+/** A promotion needs no permission for schedules. Without it, only the operator warns. */
+async function warnOfNoSchedule(cluster: EtcdCluster, context: CommandContext): Promise<void> {
+  const { etcdBackupSchedules: kind } = resources;
+  try {
+    const all = await readReferring<EtcdBackupSchedule>(kind, cluster.metadata.name, context);
+    const warning = promotionWarning(cluster, all);
+    if (warning !== undefined) context.stderr(`Warning: ${warning}\n`);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+  }
+}
+
+function isLoading(cluster: EtcdCluster): boolean {
+  const { standby } = cluster.status ?? {};
+  if (standby === undefined || isLookingUp(cluster)) return false;
+  return standby.state === "Loading" || standby.revision === undefined;
+}
+
+/** Only a standby that has its data knows what it lacks. It could not serve any sooner. */
+async function onceLoaded(
+  first: EtcdCluster,
+  line: CommandLine,
+  context: CommandContext,
+): Promise<EtcdCluster> {
+  if (line.flags.yes || !isLoading(first)) return first;
+  const { clock, signal } = context;
+  context.stderr(`Waiting until ${line.cluster} has loaded its data; --yes does not wait\n`);
+  const deadlineMs = clock.nowMs() + line.timeoutMs;
+  let cluster = first;
+  while (isLoading(cluster)) {
+    await pause(clock, 1000, signal);
+    if (signal.aborted || clock.nowMs() >= deadlineMs) {
+      throw new Refusal(
+        `nothing was changed, because ${line.cluster} cannot tell yet which writes it lacks; --yes promotes it anyway. ${problemOf(cluster)[0] ?? doing(cluster)}`,
+      );
+    }
+    cluster = await unpaused(line, context);
+  }
+  return cluster;
+}
+
+/** Before 0.12, only the problem's text shows a successor. */
+const lackOf = ({ lacks, problem = "" }: ClusterStandby): string | undefined =>
+  lacks ??
+  (/has handed over to|was taken by|has already taken over/.test(problem) ? problem : undefined);
+
+function unarchivedText(standby: ClusterStandby, nowMs: number): string {
+  const { revision, replayedTime } = standby;
+  const alive = isSourceAlive(standby, nowMs)
+    ? " The source counts as alive. Its later writes will not reach this cluster."
+    : "";
+  const held =
+    revision === undefined
+      ? "The standby has not loaded its data, so it cannot tell what else it lacks."
+      : `The standby has revision ${revision}, and all writes before ${replayedTime}.`;
+  return `The writes that the source has not archived. ${held}${alive}`;
+}
+
+/** Every disaster loses unarchived writes. It asks only about writes that could still be had. */
+async function acceptLoss(
+  cluster: EtcdCluster,
+  line: CommandLine,
+  context: CommandContext,
+): Promise<void> {
+  const { standby } = cluster.status ?? {};
+  const avoidable = isLookingUp(cluster)
+    ? `All writes that only ${otherSideOf(cluster)} has. ${doing(cluster)}`
+    : standby && lackOf(standby);
+  const losses = [avoidable, standby && unarchivedText(standby, context.clock.wallMs())].filter(
+    Boolean,
+  );
+  if (losses.length === 0) return;
+  const lines = ["--force leaves behind:", ...losses.map((it) => `- ${it}`), ...problemOf(cluster)];
+  context.stdout(`${lines.join("\n")}\n`);
+  if (avoidable === undefined || line.flags.yes) return;
+  if (await context.confirm?.(`Let ${line.cluster} serve without these writes?`)) return;
+  throw new Refusal("nothing was changed; --force --yes serves without these writes");
+}

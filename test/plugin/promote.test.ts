@@ -1,0 +1,101 @@
+// Tests what `kubectl quoin promote` says and asks before it writes.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { KubeApi } from "../../src/operator/runtime/index.ts";
+import { runPlugin } from "../../src/plugin/index.ts";
+
+const restore = { standby: {}, source: { location: { s3: { bucket: "b" }, cluster: "shop/a" } } };
+const held = { state: "Following", revision: 40, replayedTime: "2026-01-01T00:00:00Z" };
+const lacks = "other/a has already taken over from the source (revision 267).";
+const pair = { sides: ["shop/a", "dr/a"], primary: "shop/a" };
+const clusterToken = "0123456789";
+const forced = { bootstrap: { restore: { standby: { promote: "Force" } } } };
+
+const standbyWith = (standby: object) => ({
+  spec: { bootstrap: { restore } },
+  status: { clusterToken, transition: { phase: "Restoring", restore }, standby },
+});
+
+/** The cluster has the next of `states` after each pause. `said` is the output before the write. */
+async function promote(flags: string, ...states: object[]) {
+  const result = { text: "", said: "", written: undefined as unknown };
+  let seconds = 0;
+  const after = (_ms: number, wake: () => void): (() => void) => {
+    seconds++;
+    const timer = setImmediate(wake);
+    return () => clearImmediate(timer);
+  };
+  const api = {
+    get: async () => ({
+      metadata: { namespace: "dr", name: "a" },
+      ...(states[seconds] ?? states.at(-1)),
+    }),
+    list: async () => ({ items: [] }),
+    async patch(_kind: unknown, _namespace: string, _name: string, body: { spec: object }) {
+      Object.assign(result, { written: body.spec, said: result.text });
+      return body;
+    },
+    close() {},
+  } as unknown as KubeApi;
+  const print = (more: string): string => (result.text += more);
+  const code = await runPlugin(`promote a ${flags}`.trim().split(" "), {
+    clock: { nowMs: () => seconds * 1000, wallMs: Date.now, after, soon: setImmediate },
+    signal: new AbortController().signal,
+    connect: () => ({ api, namespace: "dr" }),
+    stdout: print,
+    stderr: print,
+  });
+  return { code, ...result };
+}
+
+test("after an ordinary disaster, --force names the unarchived writes and asks nothing", async () => {
+  for (const more of [
+    {},
+    { state: "Failing", problem: "No such bucket." },
+    { state: "Starting" },
+  ]) {
+    const { code, said, written } = await promote("--force", standbyWith({ ...held, ...more }));
+    assert.deepEqual([code, written], [0, forced]);
+    assert.match(said, /not archived.*revision 40.*2026-01-01T00:00:00Z/);
+  }
+});
+
+test("stored writes are left behind only with --yes, also with an older image", async () => {
+  for (const more of [{ lacks }, { problem: lacks }]) {
+    const stale = standbyWith({ ...held, ...more });
+    const { code, text, written } = await promote("--force", stale);
+    assert.deepEqual([code, written], [1, undefined]);
+    assert.match(text, /revision 267.*revision 40.*--yes/s);
+    assert.match((await promote("--force --yes", stale)).said, /revision 267/);
+  }
+});
+
+test("--force waits until a new standby can tell what it lacks", async () => {
+  const early = [{ state: "Starting" }, { ...held, state: "Loading" }].map(standbyWith);
+  assert.deepEqual((await promote("--force", ...early, standbyWith(held))).written, forced);
+  for (const later of [[], [standbyWith({ ...held, lacks })]]) {
+    const { code, written } = await promote("--force --timeout=5s", ...early, ...later);
+    assert.deepEqual([code, written], [1, undefined]);
+  }
+  assert.deepEqual((await promote("--force --yes", ...early)).written, forced);
+});
+
+test("a pair's side gets a consent and becomes the primary", async () => {
+  const side = {
+    spec: { pair },
+    status: { ...standbyWith(held).status, pair: { start: "Standby" } },
+  };
+  const lookingUp = { spec: { pair }, status: { clusterToken, seed: "a-1" } };
+  for (const [flags, cluster, consent] of [
+    ["", side, "promote-01234567"],
+    ["--force", side, "force-01234567"],
+    ["", lookingUp, undefined],
+    ["--force", lookingUp, undefined],
+    ["--force --yes", lookingUp, "force-01234567"],
+  ] as const) {
+    const { text, written } = await promote(flags, cluster);
+    assert.deepEqual(written, consent && { pair: { primary: "dr/a", consent } });
+    if (consent) assert.match(text, /spec.pair.primary to dr\/a in Git/);
+  }
+});
