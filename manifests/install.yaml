@@ -2466,15 +2466,32 @@ spec:
                       type: object
                       required: [source]
                       x-kubernetes-validations:
-                        - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || (has(self.source.location) && !has(self.source.location.key))"
+                        # With oldSelf, these rules and those of source let a manifest be applied over the fields of a restore or
+                        # a switchover. See src/operator/cluster/DESIGN.md#merged-restores.
+                        - rule: >-
+                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || (has(self.source.location) && !has(self.source.location.key)) ||
+                            ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
+                          optionalOldSelf: true
                           message: "give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
-                        - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc)"
+                        - rule: >-
+                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc) ||
+                            ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
+                          optionalOldSelf: true
                           message: "use s3, gcs or azure with ifNoBackup StartEmpty: a volume comes back empty with its namespace, and the cluster would start without its data"
-                        - rule: "!has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !(has(self.standby) || has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history))"
+                        - rule: >-
+                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !(has(self.standby) || has(self.source.targetTime) || has(self.source.targetRevision) || has(self.source.history)) ||
+                            ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
+                          optionalOldSelf: true
                           message: "remove ifNoBackup: a cluster with a target, a history or standby must not start empty"
-                        - rule: "!has(self.standby) || has(self.source.scheduleRef) || (has(self.source.location) && !has(self.source.location.key))"
+                        - rule: >-
+                            !has(self.standby) || has(self.source.scheduleRef) || (has(self.source.location) && !has(self.source.location.key)) ||
+                            (self.source.?location.?key.hasValue() && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
+                          optionalOldSelf: true
                           message: "give a standby a source.location without key, or a scheduleRef: it follows an archive, not one backup"
-                        - rule: "!has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision))"
+                        - rule: >-
+                            !has(self.standby) || !(has(self.source.targetTime) || has(self.source.targetRevision)) ||
+                            (self.source.?location.?key.hasValue() && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
+                          optionalOldSelf: true
                           message: "remove the source's target, or remove standby: a standby always follows the newest state"
                       properties:
                         standby:
@@ -2516,15 +2533,24 @@ spec:
                           description: The backup to restore. Set exactly one of backupRef, scheduleRef and location.
                           type: object
                           x-kubernetes-validations:
-                            - rule: "[has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1"
+                            - rule: >-
+                                [has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1 ||
+                                (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
+                              optionalOldSelf: true
                               message: "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
-                            - rule: "!has(self.location) || !has(self.location.key) || !(has(self.location.cluster) || has(self.location.lineage))"
+                            - rule: >-
+                                !has(self.location) || !has(self.location.key) || !(has(self.location.cluster) || has(self.location.lineage)) ||
+                                (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
+                              optionalOldSelf: true
                               message: "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key"
                             - rule: "!has(self.location) || has(self.location.key) || !has(self.location.checksum)"
                               message: "add location.key, or remove location.checksum: a checksum belongs to one file"
                             - rule: "[has(self.targetTime), has(self.targetRevision), has(self.targetIndex)].filter(x, x).size() <= 1"
                               message: "set only one of targetTime, targetRevision and targetIndex"
-                            - rule: "!has(self.backupRef) || !(has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex) || has(self.history))"
+                            - rule: >-
+                                !has(self.backupRef) || !(has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex) || has(self.history)) ||
+                                (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
+                              optionalOldSelf: true
                               message: "use scheduleRef or a location without key for a target or a history: an EtcdBackup has only one state"
                             - rule: "!has(self.location) || !has(self.location.key) || has(self.history) == (has(self.targetTime) || has(self.targetRevision) || has(self.targetIndex))"
                               message: "remove location.key, so that the backup is chosen for the target: with a key, give both history and a target"
@@ -2556,9 +2582,10 @@ spec:
                                 A storage. With key, a Quoin backup or an etcd snapshot file in it. Without key, the newest verified backup
                                 or archived state that it holds of a cluster.
                               type: object
-                              # begin storage (restore): generated from tools/generate/storage-schema.yaml
+                              # begin storage (bootstrap): generated from tools/generate/storage-schema.yaml
                               x-kubernetes-validations:
-                                - rule: "[has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 1"
+                                - rule: "[has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 1 || ([has(self.pvc), has(self.s3), has(self.gcs), has(self.azure)].filter(x, x).size() == 2 && (oldSelf.?key.hasValue() || oldSelf.?cluster.hasValue()))"
+                                  optionalOldSelf: true
                                   message: "name exactly one storage: pvc, s3, gcs or azure"
                               properties:
                                 pvc:
@@ -3542,6 +3569,8 @@ spec:
                     problem: {type: string}
                     history: {type: string}
                     revision: {type: integer, format: int64}
+                    lacks: {type: string, description: "Newer writes that the storage shows, and that a forced promotion would leave behind."}
+                    successor: {type: string, description: "The cluster that has taken over from the source, as NAMESPACE/NAME."}
                     replayedTime: {type: string, format: date-time, description: "The standby has every write that was acknowledged before this time."}
                     lagSeconds: {type: number, description: "How far replayedTime is behind what the source should have archived by now."}
                     source:

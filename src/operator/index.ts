@@ -3,4 +3,3 @@
 export { passwordOf, passwordSource, userSecretName } from "./auth/objects.ts";
 export { parseOptions } from "./options.ts";
 export { Platform } from "./platform.ts";
-export { restoredBy } from "./restore/objects.ts";

@@ -6,3 +6,4 @@ import "./restore/look-up.test.ts";
 import "./restore/plugin.test.ts";
 import "./restore/archive.test.ts";
 import "./restore/handover.test.ts";
+import "./restore/first-day.test.ts";

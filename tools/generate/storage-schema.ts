@@ -28,14 +28,20 @@ const uses = {
   },
 };
 
-const rule = `[${names.map((name) => `has(self.${name})`).join(", ")}].filter(x, x).size() == 1`;
-const marked = /^( +)# begin storage \((backup|restore)\).*?# end storage$/gms;
+const count = `[${names.map((name) => `has(self.${name})`).join(", ")}].filter(x, x).size()`;
+/** An apply may merge a manifest's storage with that of a restore or a switchover. */
+const mergeable = {
+  rule: `${count} == 1 || (${count} == 2 && (oldSelf.?key.hasValue() || oldSelf.?cluster.hasValue()))`,
+  optionalOldSelf: true,
+};
+const marked = /^( +)# begin storage \((backup|restore|bootstrap)\).*?# end storage$/gms;
 
 /** The generated text ends inside `properties`, so a definition can add its own after the marker. */
 export function withStorageSchema(definition: string): string {
-  return definition.replace(marked, (_, indent: string, use: keyof typeof uses) => {
-    const { message, properties } = uses[use];
-    const schema = { "x-kubernetes-validations": [{ rule, message }], properties };
+  return definition.replace(marked, (_, indent: string, use: keyof typeof uses | "bootstrap") => {
+    const { message, properties } = uses[use === "bootstrap" ? "restore" : use];
+    const check = use === "bootstrap" ? mergeable : { rule: `${count} == 1` };
+    const schema = { "x-kubernetes-validations": [{ ...check, message }], properties };
     const text = stringify(schema, { aliasDuplicateObjects: false, lineWidth: 0 });
     const begin = `# begin storage (${use}): generated from tools/generate/storage-schema.yaml`;
     return `${begin}\n${text}# end storage`.replace(/^/gm, indent);

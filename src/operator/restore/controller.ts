@@ -20,10 +20,10 @@ import {
   isFinal,
   type KubeObject,
   resources,
+  restoredBy,
   restoreNamed,
 } from "../types/index.ts";
 import { act, keepingPoint, writeStatus } from "./act.ts";
-import { restoredBy } from "./objects.ts";
 import { observeRestore } from "./observe.ts";
 import { planRestore } from "./plan/plan.ts";
 import { isOver, withOutcome } from "./plan/status.ts";

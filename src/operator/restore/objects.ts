@@ -4,6 +4,7 @@ import { inNamespace } from "../cluster/objects/index.ts";
 import { requestOf } from "../cluster/observe/index.ts";
 import {
   annotationEncrypted,
+  annotationRestoredBy,
   apiVersion,
   type BackupEncryption,
   type EtcdBackup,
@@ -15,9 +16,6 @@ import {
   targetMark,
   targetOf,
 } from "../types/index.ts";
-
-/** On a cluster that an EtcdRestore made: the request. */
-const annotationRestoredBy = "quoin.dev/restored-by";
 
 /** Includes the UID, so that a recreated EtcdRestore does not reuse an earlier safety backup. An EtcdBackup's name has no dots. */
 export const safetyBackupName = ({ metadata, status }: EtcdRestore): string =>
@@ -31,9 +29,6 @@ const annotationRequest = "quoin.dev/requested-by";
 export const isSafetyOf = (backup: EtcdBackup, restore: EtcdRestore): boolean =>
   backup.metadata.annotations?.[annotationRequest] === requestOf(restore) ||
   isControlledBy(backup, restore.metadata.uid ?? "");
-
-export const restoredBy = (cluster: EtcdCluster): string | undefined =>
-  cluster.metadata.annotations?.[annotationRestoredBy];
 
 /** The request's own keys, or those of its source. */
 export const encryptionOf = ({ spec, status }: EtcdRestore): BackupEncryption | undefined =>

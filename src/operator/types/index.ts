@@ -12,6 +12,7 @@ export * from "./dropped-fields.ts";
 export * from "./handover.ts";
 export * from "./import.ts";
 export * from "./life.ts";
+export * from "./merged-restore.ts";
 export * from "./pair.ts";
 export * from "./pod.ts";
 export * from "./prefix-quotas.ts";

@@ -45,3 +45,9 @@ export interface EtcdRestoreStatus {
 export type EtcdRestore = KubeObject<EtcdRestoreSpec, EtcdRestoreStatus> & {
   readonly spec: EtcdRestoreSpec;
 };
+
+/** On a cluster that an EtcdRestore made: the request. */
+export const annotationRestoredBy = "quoin.dev/restored-by";
+
+export const restoredBy = (cluster: KubeObject): string | undefined =>
+  cluster.metadata.annotations?.[annotationRestoredBy];

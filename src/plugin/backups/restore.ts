@@ -1,7 +1,6 @@
 /** `kubectl quoin restore`: creates an EtcdRestore. */
 
 import { UsageError } from "../../cli/index.ts";
-import { restoredBy } from "../../operator/index.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   annotationTargeted,
@@ -18,6 +17,7 @@ import {
   type RestoreSettings,
   type RestoreSource,
   resources,
+  restoredBy,
   restoreNamed,
   targetMark,
 } from "../../operator/types/index.ts";
@@ -94,9 +94,11 @@ async function correct(
       `EtcdCluster ${cluster} exists: choose another name for the new one, or add --in-place to replace its data (its volumes are kept until the restored ones are validated)`,
     );
   }
+  // A manifest may have been applied since, and a restore must not start empty.
+  const { ifNoBackup: _, ...kept } = old;
   const fields = {
     "/metadata/uid": target.metadata.uid,
-    "/spec/bootstrap/restore": { ...old, ...settings },
+    "/spec/bootstrap/restore": { ...kept, ...settings },
     ...(flags.size !== undefined && { "/spec/storage/size": flags.size }),
     [`/metadata/annotations/${annotationTargeted.replace("/", "~1")}`]: `${hasTarget(settings.source)}`,
   };
@@ -248,10 +250,11 @@ async function specFor(
     }
     return { replicas: replicas ?? 3, storage: { size: flags.size } };
   }
-  // Bootstrap, recovery consent, pause, hibernation, handover, requests and aliases apply only to the original.
+  // Bootstrap, recovery consent, pause, hibernation, handover, pair, requests and aliases apply only to the original.
   const {
     hibernation: _h,
     handover: _o,
+    pair: _s,
     restart: _r,
     leaderChange: _l,
     serviceAliases: _a,

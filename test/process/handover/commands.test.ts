@@ -195,7 +195,8 @@ test("after each switch, only the side that served last comes back without namin
       new RegExp(`all writes to the standby ${to}`),
     );
     source = await serve(source, seed.member, stack);
-    archiver = stack.use(new Archiver([...source.flags, `--cluster=${to}`, `--lineage=${id}`]));
+    const own = [...source.flags, `--cluster=${to}`, `--lineage=${id}`];
+    archiver = stack.use(new Archiver(own, { BACKUP_ANCESTORS: id === "back" ? "there,l" : "l" }));
     const { revision } = (await source.client.kv.put(id, "")).header!;
     await archiver.complete();
 
@@ -215,10 +216,10 @@ test("after each switch, only the side that served last comes back without namin
 
   // This is the advice to a standby that finds itself as the successor.
   await archiver.stop("SIGKILL");
-  const own = stack.use(new Standby(first, (await newSeed(first)).flags));
-  own.ask("IfSourceStopped");
+  const itself = stack.use(new Standby(first, (await newSeed(first)).flags));
+  itself.ask("IfSourceStopped");
   const { header } = await source.client.kv.get("back");
-  assert.equal((await own.job.ended).report?.reached?.revision, header?.revision);
+  assert.equal((await itself.job.ended).report?.reached?.revision, header?.revision);
 });
 
 test("a source closes only for a standby that answers, and jumps when it reopens although none has taken over", async () => {

@@ -317,6 +317,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly request?: RestoreRequest;
   /** The EtcdRestore of the running transition has spec.cancel. */
   readonly isCancelled?: boolean;
+  /** An EtcdRestore has made this cluster, and has not ended. */
+  readonly isMadeByRestore?: boolean;
   /** Of the Job that restores a backup. */
   readonly seedProgress?: WorkProgress | undefined;
   /** Read instead of `seedProgress` while the cluster is a standby. */

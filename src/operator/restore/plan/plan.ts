@@ -12,10 +12,11 @@ import {
   conditionOf,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  restoredBy,
   type Transition,
   targetOf,
 } from "../../types/index.ts";
-import { buildCluster, restoredBy } from "../objects.ts";
+import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { preFlight, rival, untilKept } from "./pre-flight.ts";
 import { safetyBackup, unfinishedSafety } from "./safety-backup.ts";

@@ -16,8 +16,8 @@ import {
   isStandby,
   type PastRestore,
   pastRestore,
+  restoredBy,
 } from "../../types/index.ts";
-import { restoredBy } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { silentMs } from "./safety-backup.ts";
 import { findSource } from "./source.ts";

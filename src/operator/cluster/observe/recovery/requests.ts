@@ -9,6 +9,7 @@ import {
   isFinal,
   type PastRestore,
   resources,
+  restoredBy,
   targetOf,
 } from "../../../types/index.ts";
 import { bootstrapRequest, canonical } from "../../objects/index.ts";
@@ -25,7 +26,15 @@ export async function observeRequests(
   cluster: EtcdCluster,
   c: ObserveContext,
 ): Promise<
-  Pick<Observed, "request" | "isCancelled" | "bootstrapSource" | "pastRestores" | "failedRestores">
+  Pick<
+    Observed,
+    | "request"
+    | "isCancelled"
+    | "isMadeByRestore"
+    | "bootstrapSource"
+    | "pastRestores"
+    | "failedRestores"
+  >
 > {
   const restores = await listRestores(cluster, c);
   const bootstrapSource = withFindings(await resolveBootstrap(cluster, c), restores);
@@ -36,6 +45,9 @@ export async function observeRequests(
     ...(request ? { request } : {}),
     pastRestores: restores.filter((r) => isFor(cluster, r)).flatMap(completed),
     failedRestores: restores.flatMap((r) => failed(cluster, r)),
+    isMadeByRestore: restores.some(
+      (r) => requestOf(r) === restoredBy(cluster) && !r.status?.completionTime,
+    ),
     isCancelled: restores.some((r) => r.spec.cancel === true && requestOf(r) === running),
   };
 }

@@ -15,6 +15,7 @@ import {
   type RestoreSettings,
   type RestoreSource,
   resources,
+  rivalFields,
   type SourceLocation,
   targetOf,
 } from "../../../types/index.ts";
@@ -65,6 +66,11 @@ export async function resolveSource(
   const { location, scheduleRef, backupRef, history } = source;
   const find = <T extends KubeObject>(resource: Resource, name: string): Promise<T | undefined> =>
     orUndefined(api.get<T>(resource, namespace, name, signal));
+  const rivals = rivalFields(settings);
+  if (rivals !== undefined) {
+    const message = `remove ${rivals}: they belong to different restores`;
+    return { kind: "missing", reason: "InvalidSpec", message };
+  }
   if (location !== undefined) {
     const { key, cluster = `${namespace}/${target.name}`, lineage, ...storage } = location;
     if (key === undefined) return newestIn(storage, { cluster, lineage }, settings);

@@ -65,6 +65,7 @@ function needsStart(f: Facts): boolean {
   const seed = f.members.find((m) => m.name === f.status.seed);
   if (f.status.pair?.start === "New") return false;
   if (seed?.volume?.joinOrder !== undefined || f.status.import !== undefined) return false;
+  if (f.observed.isMadeByRestore && f.status.pair === undefined) return false;
   const t = f.status.transition;
   return f.status.pair !== undefined || t === undefined || t.restore?.standby !== undefined;
 }

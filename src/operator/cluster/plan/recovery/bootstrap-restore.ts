@@ -9,8 +9,11 @@ import {
   droppedSetting,
   hasTarget,
   type Job,
+  overruledFields,
   type ResolvedSource,
+  rivalFields,
   type SourceLocation,
+  sideOf,
   type Transition,
   targetOf,
   usedTakeOver,
@@ -80,12 +83,31 @@ export function bootstrapSource(f: Facts): Plan | undefined {
       "spec.bootstrap.restore was removed: the cluster starts empty",
     );
   }
+  const kept = t && keepSource(f, t, restore);
+  if (kept !== undefined) return kept;
   const found = f.observed.bootstrapSource;
   if (found === undefined) return waitPlan("Restoring", "looking for the backup");
   if (found.kind === "found") return latchSource(f, restore, found.source);
   if (found.kind === "follow") return latchSource(f, restore, found);
   if (found.kind === "search") return searchStorage(f, restore, found.search);
   return removeLookUp(f) ?? sourceMissing(`${found.reason}: ${found.message}`);
+}
+
+/** A manifest that was merged into a restore under way must not move it to other data. */
+function keepSource(f: Facts, t: Transition, restore: BootstrapRestore): Plan | undefined {
+  const [latched, asked] = [t.restore?.source.location, restore.source.location];
+  const rivals = rivalFields(restore);
+  const surplus = rivals ?? overruledFields(restore).join(" and ");
+  if (latched === undefined || asked === undefined || surplus === "") return undefined;
+  const placeOf = (it: SourceLocation): string =>
+    storageUri(it, it.key ?? it.cluster ?? sideOf(f.cluster));
+  const isSameLineage = asked.key !== undefined || asked.lineage === latched.lineage;
+  if (rivals === undefined && isSameLineage && placeOf(asked) === placeOf(latched))
+    return undefined;
+  const message = `spec.bootstrap.restore mixes two restores, so the source stays ${placeOf(latched)}. To change it, remove ${surplus}`;
+  const set = { transition: { ...t, request: bootstrapRequest(restore) } };
+  const plan = stepPlan({ kind: "latch", set }, "Restoring", message);
+  return { ...plan, warning: { reason: "RestoreWarning", message } };
 }
 
 const sourceMissing = (why: string): Plan =>

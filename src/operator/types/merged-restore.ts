@@ -1,0 +1,31 @@
+/**
+ * A spec.bootstrap.restore in which an apply has merged a manifest with the fields of a restore or a
+ * switchover. See src/operator/cluster/DESIGN.md#merged-restores.
+ */
+
+import type { BootstrapRestore } from "./restore.ts";
+
+/** The fields that have no effect, because `standby` or a location goes first. */
+export function overruledFields({ source, standby, ifNoBackup }: BootstrapRestore): string[] {
+  const { location } = source;
+  const fields = {
+    ifNoBackup: (standby ?? location?.key) && ifNoBackup === "StartEmpty",
+    "source.scheduleRef": location && source.scheduleRef,
+    "source.backupRef": location && source.backupRef,
+    "source.location.cluster": location?.key && location.cluster,
+    "source.location.lineage": location?.key && location.lineage,
+  };
+  return Object.entries(fields).flatMap(([name, isOverruled]) => (isOverruled ? name : []));
+}
+
+/** The fields among which the user must choose, such as "standby or source.location.key". */
+export function rivalFields({
+  source: { location },
+  standby,
+}: BootstrapRestore): string | undefined {
+  if (standby && location?.key) return "standby or source.location.key";
+  const storages = (["pvc", "s3", "gcs", "azure"] as const).filter((it) => location?.[it]);
+  return storages.length > 1
+    ? storages.map((it) => `source.location.${it}`).join(" or ")
+    : undefined;
+}
