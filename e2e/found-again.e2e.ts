@@ -1,39 +1,23 @@
 // Loses a whole namespace twice, and gets the data back from the same files and an encrypted bucket.
 
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { generateIdentity } from "age-encryption";
-import type { ListedBackup } from "../src/backup/index.ts";
-import {
-  Backups,
-  execute,
-  kubectl,
-  kubectlQuoin,
-  on,
-  prepareNamespace,
-  TestCluster,
-  TestS3,
-  useNamespace,
-} from "./rig/index.ts";
+import { Backups, kubectl, on, prepareNamespace, TestCluster, useVault } from "./rig/index.ts";
 
-const bucket = "vault";
-let s3: TestS3;
-const namespace = useNamespace("found-again", async () => {
-  s3 = await TestS3.start([bucket]);
-});
-after(() => s3?.stop());
-
+const vault = useVault("found-again");
+const { namespace } = vault;
 const orders = new TestCluster(namespace, "orders");
 const backups = new Backups(namespace, orders.name);
 const identity = await generateIdentity();
 
 /** Applies what a user keeps in Git, with the Secrets. Waits for the schedule's first backup. */
 async function applyFiles(): Promise<void> {
-  await s3.putSecret(namespace);
+  await vault.putSecret();
   const metadata = { name: "backup-key", namespace };
   const secret = { apiVersion: "v1", kind: "Secret", metadata, stringData: { identity } };
   await kubectl(["apply", "-f", "-"], JSON.stringify(secret));
-  const destination = s3.destination(bucket, "production");
+  const destination = vault.destination("production");
   const encryption = { identitySecretRef: { name: metadata.name } };
   const restore = { source: { location: destination }, ifNoBackup: "StartEmpty", encryption };
   await orders.apply({
@@ -75,15 +59,7 @@ test(
 
     // Of each earlier cluster, retention has left only the last backup, which stays for a week.
     const { lineage } = (await orders.get()).status ?? {};
-    const listing = await execute([
-      kubectlQuoin,
-      "-n",
-      namespace,
-      "backup",
-      "list",
-      "--output=json",
-    ]);
-    const stored = (JSON.parse(listing) as { backups: ListedBackup[] }).backups;
+    const stored = await backups.stored();
     const shown = stored.map((it) => [it.lineage, it.state, it.recipients?.length]);
     const wanted = [...earlier, lineage, lineage].map((it) => [it, "Verified", 1]);
     assert.deepEqual(shown.sort(), wanted.sort());

@@ -1,8 +1,7 @@
 // A small backup is restored under a tight ResourceQuota, and a large one is refused by a small volume.
 
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
-import type { ListedBackup } from "../src/backup/index.ts";
+import { test } from "node:test";
 import { Client } from "../src/client/index.ts";
 import { conditionOf } from "../src/operator/types/index.ts";
 import {
@@ -14,17 +13,11 @@ import {
   prepareNamespace,
   Restores,
   TestCluster,
-  TestS3,
-  useNamespace,
+  useVault,
 } from "./rig/index.ts";
 
-const bucket = "vault";
-let s3: TestS3;
-const namespace = useNamespace("restore-sizes", async () => {
-  s3 = await TestS3.start([bucket]);
-});
-after(() => s3?.stop());
-
+const vault = useVault("restore-sizes");
+const { namespace } = vault;
 const orders = new TestCluster(namespace, "orders");
 const copy = new TestCluster(namespace, "copy");
 const backups = new Backups(namespace, orders.name);
@@ -33,15 +26,15 @@ const quoin = (...args: string[]): Promise<string> =>
   execute([kubectlQuoin, "-n", namespace, ...args]);
 
 async function applyFiles(): Promise<void> {
-  await s3.putSecret(namespace);
-  const restore = { source: { location: s3.destination(bucket) }, ifNoBackup: "StartEmpty" };
+  await vault.putSecret();
+  const restore = { source: { location: vault.destination() }, ifNoBackup: "StartEmpty" };
   await orders.apply({ replicas: 1, storage: { size: "8Gi" }, bootstrap: { restore } });
   await orders.settled(1);
 }
 
 async function backUp(name: string): Promise<void> {
   await backups.begin(name, {
-    destination: s3.destination(bucket),
+    destination: vault.destination(),
     verify: "Checksum",
     deletionPolicy: "Retain",
   });
@@ -78,15 +71,14 @@ test(
 test(
   "the same file by its key starts no member, until the cluster gets the listed size",
   on(copy, async () => {
-    const destination = s3.destination(bucket);
+    const destination = vault.destination();
     await backups.makeSchedule("yearly", {
       destination,
       schedule: "@yearly",
       retention: { keepLast: 9 },
     });
-    const listing = await quoin("backup", "list", "--output=json");
     const { artifact } = (await backups.get("large")).status ?? {};
-    const stored = (JSON.parse(listing) as { backups: ListedBackup[] }).backups;
+    const stored = await backups.stored();
     const { key, volumeSize } = stored.find((it) => artifact?.uri.endsWith(it.key)) ?? {};
     assert.equal(volumeSize, "1Gi");
 

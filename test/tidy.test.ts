@@ -466,7 +466,7 @@ test("names say what a file is for", () => {
 });
 
 test("a test file has at most one `before`, because node:test runs several at the same time", () => {
-  const firsts = /^(?:const .*\b)?(?:before|useNamespace)\(/gm;
+  const firsts = /^(?:const .*\b)?(?:before|useNamespace|useVault)\(/gm;
   const several = others.filter(({ code }) => (code.match(firsts)?.length ?? 0) > 1);
   assert.deepEqual(
     several.map(({ file }) => file),

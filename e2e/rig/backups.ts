@@ -1,6 +1,7 @@
 // Creates and awaits EtcdBackups and EtcdBackupSchedules as a user would.
 
 import { NotYet, until } from "../../rigs/until.ts";
+import type { ListedBackup } from "../../src/backup/index.ts";
 import {
   type ArchiveStatus,
   type EtcdBackup,
@@ -8,6 +9,7 @@ import {
   type Pod,
   resources,
 } from "../../src/operator/types/index.ts";
+import { execute, kubectlQuoin } from "./commands.ts";
 import { api, kubectl } from "./environment.ts";
 import { untilLasting } from "./until-lasting.ts";
 
@@ -60,6 +62,13 @@ export class Backups {
     const labelSelector = `quoin.dev/backup-schedule=${schedule}`;
     const options = { namespace: this.namespace, labelSelector };
     return (await api.list<EtcdBackup>(resources.etcdBackups, options)).items;
+  }
+
+  /** What `backup list` finds in the storage of the namespace's only schedule. */
+  async stored(): Promise<ListedBackup[]> {
+    const args = ["-n", this.namespace, "backup", "list", "--output=json"];
+    const listing = await execute([kubectlQuoin, ...args]);
+    return (JSON.parse(listing) as { backups: ListedBackup[] }).backups;
   }
 
   /** Waits until the backup has ended, with any result. */

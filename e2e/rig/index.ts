@@ -31,4 +31,5 @@ export { installRelease, loadRelease } from "./releases.ts";
 export { RestartRecord } from "./restart-record.ts";
 export { Restores } from "./restores.ts";
 export { TestS3 } from "./s3.ts";
+export { useVault } from "./vault.ts";
 export { Writers } from "./writers.ts";
