@@ -28,6 +28,9 @@ test("all problems of a cluster are shown, and Degraded stands in for a missing 
     described({ ...old, problems }),
     /CRITICAL +Alarm: full\n.*alarm.md\n +WARNING +CertificateExpires: soon\n.*expires.md/,
   );
+  const conditions = [{ type: "Degraded", status: "True", reason: "Alarm", message: "full" }];
+  for (const status of [{ conditions }, { conditions, problems }])
+    assert.equal(described(status).match(/: full\n/g)?.length, 1);
   assert.equal(problemReasons(cluster(old), []), "Alarm");
   assert.match(described(old), /alarm.md/);
 });

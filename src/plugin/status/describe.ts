@@ -1,6 +1,5 @@
 /** Formats the detailed status of one cluster. */
 import {
-  type Condition,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
@@ -81,14 +80,14 @@ function summary({ metadata, spec, status }: EtcdCluster, nowMs: number): string
   const title = `EtcdCluster ${metadata.namespace}/${metadata.name}: ${facts.join(", ")}\n`;
   if (status?.observedGeneration !== metadata.generation) {
     const unseen = "the operator has not seen the current spec yet; is it running?";
-    return `${title}  ${unseen}\n${conditions(status?.conditions ?? [], nowMs)}`;
+    return `${title}  ${unseen}\n${conditions(status, nowMs)}`;
   }
   return (
     title +
     tls(metadata.name, status) +
     volumes(spec, status) +
     quota(status) +
-    conditions(status?.conditions ?? [], nowMs)
+    conditions(status, nowMs)
   );
 }
 
@@ -119,12 +118,15 @@ function quota(status: EtcdCluster["status"]): string {
   return `  ${"Quota".padEnd(12)} ${size(usedBytes)} of ${size(limitBytes)} used (${usedPercent} %)\n`;
 }
 
-function conditions(all: readonly Condition[], nowMs: number): string {
+/** Leaves out a message that follows in the list of problems. */
+function conditions(of: EtcdCluster["status"], nowMs: number): string {
+  const { conditions: all = [], problems = [] } = of ?? {};
   // These two repeat what Ready says.
   const shown = all.filter(({ type }) => type !== "Reconciling" && type !== "Stalled");
   const lines = shown.map(({ type, status, reason, message, lastTransitionTime }) => {
     const since = `${status} ${reason}, for ${age(lastTransitionTime, nowMs)}`;
-    return `  ${type.padEnd(12)} ${since}${message === "" ? "" : `: ${message}`}\n`;
+    const isListed = problems.some((it) => it.message === message);
+    return `  ${type.padEnd(12)} ${since}${message === "" || isListed ? "" : `: ${message}`}\n`;
   });
   return lines.join("");
 }
