@@ -36,6 +36,15 @@ test("namespaces are untrusted only on request", { skip }, async () => {
   );
 });
 
+test("the notes warn of a list that limits nothing", { skip }, async () => {
+  for (const enabled of [false, true]) {
+    const values = JSON.stringify({ enabled, allowedServiceTypes: ["NodePort"] });
+    const flags = ["--dry-run=client", `--set-json=untrustedNamespaces=${values}`];
+    const { text, errors } = await helm("install", "r", "charts/quoin", ...flags);
+    assert.equal(/WARNING.*untrustedNamespaces.enabled/.test(text), !enabled, errors);
+  }
+});
+
 test("podIds overrules what the chart recognises", { skip }, async () => {
   const namesIds = async (podIds: string | null, ...flags: string[]) =>
     /runAs(User|Group): \d/.test((await template("quoin", { podIds }, ...flags)).text);
