@@ -148,9 +148,15 @@ test("a restore in place fails when its Job has been refused for half an hour", 
   playRestore(world, "restore", ["r1"]);
   reconcile(world);
   reconcile(world);
-  const stepAfter = (minutes: number, reason: string) => {
+  const stepAfter = (
+    minutes: number,
+    reason: string,
+    failed = `filling the volume of seed ${world.cluster.status?.transition?.seed}`,
+  ) => {
     const observed = world.observe();
-    const conditions = [{ type: "Degraded", status: "True", reason, message: "bad volume" }];
+    const conditions = [
+      { type: "Degraded", status: "True", reason, message: `${failed}: refused` },
+    ];
     const status = { ...observed.cluster.status, conditions } as unknown as EtcdClusterStatus;
     const now = new Date(Date.parse(world.now) + minutes * 60_000).toISOString();
     const context = { defaultImage, now, fresh: { token: "t", member: "a-x" } };
@@ -159,6 +165,7 @@ test("a restore in place fails when its Job has been refused for half an hour", 
   };
   assert.equal(stepAfter(29, "StepFailed"), "create");
   assert.equal(stepAfter(31, "MemberUnhealthy"), "create");
+  assert.equal(stepAfter(31, "StepFailed", "volume data-a cannot grow"), "create");
   assert.equal(stepAfter(31, "StepFailed"), "Failed");
 });
 

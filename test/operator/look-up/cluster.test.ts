@@ -80,6 +80,19 @@ test("a source that changes before the seed is filled is searched again", () => 
   assert.deepEqual([transition?.phase, startedEmpty], ["Completed", undefined]);
 });
 
+test("a repeated look-up names a refused pod once", (t) => {
+  const world = new SearchingWorld("Wait");
+  world.result = { report: failure("DestinationUnreachable") };
+  run(world);
+  const observe = world.observe.bind(world);
+  const podTrouble = { reason: "PodRefused", message: "over quota" };
+  t.mock.method(world, "observe", () => ({ ...observe(), podTrouble }));
+  world.result = {};
+  world.job = undefined;
+  for (let i = 0; i < 3; i++) reconcile(world);
+  assert.match(world.problem, /^RestoreSourceMissing over quota(?!.*over quota).*Unreachable/);
+});
+
 test("no error, lost report or old result starts an empty cluster", () => {
   const { empty: _, ...unknown } = empty;
   const tooOld = { ...failure("InvalidConfig"), message: 'unknown command "newest"' };

@@ -104,6 +104,23 @@ test("an election leaves the list and Ready as they were", () => {
   assert.deepEqual([listed(world), isReady(world)], [["Warning CertificateExpires"], true]);
 });
 
+test("without a stored list, Degraded has only the present cause during an election", (t) => {
+  const world = warned();
+  world.reported = noSpace;
+  run(world);
+  const observe = world.observe.bind(world);
+  const podTrouble = { reason: "PodRefused", message: "" };
+  t.mock.method(world, "observe", () => ({ ...observe(), podTrouble }));
+  stop(world, 2);
+  for (const pod of ["pod-1", "pod-1", "pod-2"]) {
+    const { problems: _, ...status } = world.cluster.status ?? {};
+    world.cluster = { ...world.cluster, status };
+    podTrouble.message = pod;
+    const { problem } = reconcile(world).plan;
+    assert.deepEqual(problem?.message.match(/pod-\d|NOSPACE/g), [pod, "NOSPACE"]);
+  }
+});
+
 test("each problem has a series, which goes with the problem", async () => {
   const [world, registry] = [warned(), new Registry()];
   const metrics = new ClusterMetrics(registry);

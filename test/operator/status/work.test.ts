@@ -1,15 +1,24 @@
 // Tests that ordinary work causes no problem, and that one member's problem does not hide another's.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { harm, votersOf } from "../losses.ts";
 import { requestNamed } from "../restores.ts";
 import { after, formed, told } from "../retire/rig.ts";
 import { reconcile, run } from "../story.ts";
-import type { World } from "../world.ts";
+import { World } from "../world.ts";
 
 const listed = ({ cluster }: World): string[] =>
   (cluster.status?.problems ?? []).map(({ reason }) => reason);
+
+/** Asks for a size that none of the present volumes can get. */
+function refuseGrowth(t: TestContext, world: World): void {
+  for (const volume of world.volumes.values()) volume.capacity = "1Gi";
+  const growthRefusals = new Map([...world.volumes.values()].map((it) => [it.claim, "no"]));
+  const observe = world.observe.bind(world);
+  t.mock.method(world, "observe", () => ({ ...observe(), growthRefusals }));
+  world.edit({ storage: { size: "2Gi" } });
+}
 
 const replacements: Record<string, (world: World) => void> = {
   "a move to another class": (world) =>
@@ -24,11 +33,7 @@ const replacements: Record<string, (world: World) => void> = {
 for (const [name, begin] of Object.entries(replacements)) {
   test(`${name} does not mind that the old volumes cannot grow`, (t) => {
     const world = formed();
-    for (const volume of world.volumes.values()) volume.capacity = "1Gi";
-    const growthRefusals = new Map([...world.volumes.values()].map((it) => [it.claim, "no"]));
-    const observe = world.observe.bind(world);
-    t.mock.method(world, "observe", () => ({ ...observe(), growthRefusals }));
-    world.edit({ storage: { size: "2Gi" } });
+    refuseGrowth(t, world);
     run(world);
     assert.deepEqual(listed(world), ["StepFailed"]);
     begin(world);
@@ -39,6 +44,35 @@ for (const [name, begin] of Object.entries(replacements)) {
     assert.match(told(world, "Ready"), /^True/);
   });
 }
+
+test("a restore does not hide that its new volume cannot grow", (t) => {
+  const world = formed();
+  world.restoreResult = 1100;
+  world.request = requestNamed("r");
+  const phase = (): string | undefined => world.cluster.status?.transition?.phase;
+  for (let i = 0; i < 100 && phase() !== "Growing"; i++) {
+    reconcile(world);
+    world.turn();
+  }
+  refuseGrowth(t, world);
+  reconcile(world);
+  assert.deepEqual([phase(), listed(world)], ["Growing", ["StepFailed"]]);
+});
+
+test("an unschedulable seed Job names the fields to change, also under a pause", (t) => {
+  const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  const observe = world.observe.bind(world);
+  const stuck = { state: "running", stuck: "Unschedulable: no node" };
+  t.mock.method(world, "observe", () => ({
+    ...observe(),
+    members: observe().members.map((m) => ({ ...m, job: m.job && { ...m.job, ...stuck } })),
+  }));
+  for (const paused of [false, true]) {
+    world.edit({ paused });
+    run(world);
+    assert.match(told(world, "Degraded"), /SeedJobStuck.*no node.*spec\.pod/);
+  }
+});
 
 test("the time of a learner's copy does not count against the new voter", () => {
   const world = formed();

@@ -4,6 +4,7 @@
  */
 
 import {
+  type ClusterProblem,
   type Condition,
   type ConditionType,
   conditionOf,
@@ -25,11 +26,11 @@ import {
 import { deletesVolumes, quantityBytes, storageSize } from "../objects/index.ts";
 import { switchingAuth } from "./access.ts";
 import { availability } from "./availability.ts";
+import { lastFailure } from "./degraded.ts";
 import { type Facts, hadQuorum, isBriefSilence, msSince } from "./facts.ts";
-import { superseded } from "./handover/demotion.ts";
 import { movedHint } from "./import/snapshot.ts";
 import { misfits, toleratedHint } from "./members/other-storage.ts";
-import { concentration, leaderZoneHint } from "./members/zones.ts";
+import { leaderZoneHint } from "./members/zones.ts";
 import { isUnderWay } from "./recovery/phases.ts";
 import { storageCondition, volumeSize } from "./storage.ts";
 import { publishedHint } from "./tls/publish.ts";
@@ -58,9 +59,10 @@ export function problemsAndConditions(
   // An incident counts from this condition's time, so use the time of the first missed answer.
   const { silentSince = now } = f.context;
   const isLostNow = available.reason === "QuorumLost" && hadQuorum(f);
-  const successor = superseded(f);
+  const successor = listed(problems, "SuccessorFound");
   const blocking = problems.some(endsReady) ? problem : undefined;
-  const crowded = concentration(f);
+  const crowded = listed(problems, "MajorityOnNode", "MajorityInZone");
+  const space = listed(problems, "VolumeFull", "SpaceLow");
   const conditions: Condition[] = [
     {
       ...make("Available", available.value, available, silentSince),
@@ -69,7 +71,7 @@ export function problemsAndConditions(
     },
     make("Progressing", plan.busy, plan),
     make("Degraded", problem !== undefined, problem ?? fine),
-    nextCondition(f.cluster, { type: "StorageReady", ...storageCondition(f) }, now),
+    nextCondition(f.cluster, { type: "StorageReady", ...storageCondition(f, space) }, now),
     ...summaryConditions(f.cluster, summary(f, plan, blocking, available.value), now),
     ...(successor ? [make("Superseded", true, successor)] : []),
     ...(crowded ? [make("Concentrated", true, crowded)] : []),
@@ -77,12 +79,16 @@ export function problemsAndConditions(
   return { conditions, ...(problems.length > 0 && { problems }) };
 }
 
-/** A step's failure stays in status while the same step is tried again. */
-function lastFailure(f: Facts, plan: Plan): Problem | undefined {
-  const last = conditionOf(f.cluster, "Degraded");
-  const isSame = last?.reason === "StepFailed" && last.message.startsWith(`${plan.message}: `);
-  if (!isSame || plan.step === undefined) return undefined;
-  return { reason: "StepFailed", message: last.message };
+/** The problem with the first of these reasons that the list has. */
+function listed<Name extends ClusterProblem["reason"]>(
+  problems: readonly ClusterProblem[],
+  ...reasons: Name[]
+): Problem<Name> | undefined {
+  for (const reason of reasons) {
+    const found = problems.find((it) => it.reason === reason);
+    if (found !== undefined) return { reason, message: found.message };
+  }
+  return undefined;
 }
 
 /** `problem` is one that ends Ready. */

@@ -1,7 +1,9 @@
 /** Reports a pod that admission or the scheduler keeps out, with what ends the wait. Neither needs a quorum. */
 
 import type { Problem } from "../../types/index.ts";
+import { restoreResourcesAdvice, seedJobName } from "../objects/index.ts";
 import { type Facts, isRemoved } from "./facts.ts";
+import type { Diagnosis } from "./types.ts";
 
 export function podTrouble({ observed: { podTrouble: found } }: Facts): Problem | undefined {
   if (found?.reason !== "PodRefused") return found;
@@ -9,8 +11,11 @@ export function podTrouble({ observed: { podTrouble: found } }: Facts): Problem 
   return { ...found, message };
 }
 
-export function pendingPod(f: Facts): Problem | undefined {
-  const m = f.members.find((it) => it.pod?.stuck?.startsWith("Unschedulable") && !isRemoved(f, it));
+export function pendingPod(f: Facts): Diagnosis | undefined {
+  const members = f.members.filter(
+    (it) => it.pod?.stuck?.startsWith("Unschedulable") && !isRemoved(f, it),
+  );
+  const [m] = members;
   if (m === undefined) return undefined;
   // Without a member list, a voter would look like a member that has yet to be added.
   const isJoining = f.observed.live !== undefined && !f.voters.includes(m);
@@ -19,5 +24,22 @@ export function pendingPod(f: Facts): Problem | undefined {
       ? `. It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}`
       : "";
   const message = `${m.name} waits for a node (${m.pod?.stuck}): make room on a node, or change spec.resources or spec.pod${elsewhere}`;
-  return { reason: "MemberPending", message };
+  return { reason: "MemberPending", message, members };
+}
+
+export function seedJobProblem(seed: string, stuck: string, isRestore: boolean): Problem {
+  const advice = stuck.startsWith("Unschedulable")
+    ? ": make room on a node, or change spec.resources, spec.pod or spec.storage"
+    : "";
+  const ofRestore = isRestore ? `; ${restoreResourcesAdvice}` : "";
+  const message = `seed Job ${seedJobName(seed)} does not start (${stuck})${advice}${ofRestore}`;
+  return { reason: "SeedJobStuck", message };
+}
+
+/** For a plan that stops before it reaches the seed, as under spec.paused. */
+export function stuckSeedJob(f: Facts): Problem | undefined {
+  const members = [...f.members, ...(f.observed.next?.members ?? [])];
+  const m = members.find(({ job }) => job?.stuck !== undefined && job.report === undefined);
+  if (m?.job?.stuck === undefined) return undefined;
+  return seedJobProblem(m.name, m.job.stuck, f.status.transition?.kind === "Restore");
 }

@@ -12,9 +12,9 @@ import {
   type Problem,
   ranked,
 } from "../../types/index.ts";
-import type { ObservedMember } from "../observe/types.ts";
 import { accessProblem } from "./access.ts";
 import { availability } from "./availability.ts";
+import { lastMessage, withCause } from "./degraded.ts";
 import {
   type Facts,
   hasCorruptAlarm,
@@ -29,16 +29,15 @@ import { superseded } from "./handover/demotion.ts";
 import { nobodyServes } from "./handover/nobody-serves.ts";
 import { pairProblem } from "./handover/pair.ts";
 import { handoverProblem } from "./handover/report.ts";
-import { lossOf } from "./loss.ts";
 import { behindProblem } from "./members/behind.ts";
 import { misfits, sizeProblem } from "./members/other-storage.ts";
 import { lossProblem } from "./members/replace.ts";
-import { sicknessOf, sickProblem } from "./members/sick.ts";
+import { sickProblem } from "./members/sick.ts";
 import { concentration } from "./members/zones.ts";
 import { noProgress } from "./no-progress.ts";
-import { pendingPod, podTrouble } from "./pod-waits.ts";
+import { pendingPod, podTrouble, stuckSeedJob } from "./pod-waits.ts";
 import { isOverQuota, quotaProblem } from "./quota.ts";
-import { isUnderWay } from "./recovery/phases.ts";
+import { isBeforeSwitch } from "./recovery/incident.ts";
 import { quorumProblem } from "./recovery/recovery.ts";
 import { standbyRoomProblem } from "./recovery/standby-room.ts";
 import { serviceProblem } from "./services.ts";
@@ -46,7 +45,7 @@ import { memoryProblem } from "./sizes/memory.ts";
 import { quotasProblem } from "./sizes/prefix-quotas.ts";
 import { fullVolumes, growthRefusal, spaceProblem, stuckGrowth } from "./storage.ts";
 import { certificateProblem } from "./tls/certificates.ts";
-import type { Plan, Stop } from "./types.ts";
+import type { Diagnosis, Plan, Stop } from "./types.ts";
 import { heldTemplate } from "./update/rollout.ts";
 import { windowProblem } from "./update/update-gate.ts";
 
@@ -54,7 +53,7 @@ import { windowProblem } from "./update/update-gate.ts";
 type Check = (f: Facts, plan: Plan) => FoundProblem | undefined;
 
 /** For a reason that stops the plan in other cases, and only warns in this one. */
-const asWarning = (found: FoundProblem | undefined): FoundProblem | undefined =>
+const asWarning = <T extends FoundProblem>(found: T | undefined): T | undefined =>
   found && { ...found, severity: "Warning" };
 
 /** Why Kubernetes has refused or killed a pod, or why work is stuck. These often explain another problem. */
@@ -82,7 +81,7 @@ const servingChecks: readonly Check[] = [
 ];
 
 const otherChecks: readonly Check[] = [
-  pendingPod,
+  (f, plan) => (plan.busy ? undefined : stuckSeedJob(f)),
   accessFinding,
   spaceProblem,
   standbyRoomProblem,
@@ -100,15 +99,17 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const ofMembers = f.observed.live === undefined ? [] : diagnoses(f);
   const isExplained = ofMembers.some((it) => explains(it, ofStage));
   const obstacle = isExplained ? undefined : ofStage;
+  const pending = pendingPod(f);
   const causes = run(causeChecks);
   const found = ranked([
     obstacle,
     lacksQuorum(f, plan) ? quorumProblem(f) : undefined,
     ...ofMembers,
     hasReason(ofStage, "MemberStuck") ? ofStage : undefined,
-    isServing ? unhealthyProblem(f) : undefined,
+    isServing ? unhealthyProblem(f, [...ofMembers, pending]) : undefined,
     ...causes,
     ...(isServing ? run(servingChecks) : []),
+    pending,
     ...run(otherChecks),
   ]);
   const isUnexplained = !found.some(endsReady);
@@ -123,16 +124,11 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   return { ...plan, problems, ...(shown && { problem: withCause(shown, causes[0]) }) };
 }
 
-/** The cause comes first, because the message may end with a command to copy. */
-function withCause({ reason, message }: Problem, cause: FoundProblem | undefined): Problem {
-  const isOther = cause !== undefined && cause.reason !== reason;
-  return { reason, message: isOther ? `${cause.message}; ${message}` : message };
-}
-
 /** An older operator or definition has stored no list, so Degraded stands in. */
-function lastProblems({ cluster, status }: Facts): readonly ClusterProblem[] {
-  const { reason = "AsExpected", message = "" } = conditionOf(cluster, "Degraded") ?? {};
-  const shown = reason === "AsExpected" ? undefined : { reason, message };
+function lastProblems(f: Facts): readonly ClusterProblem[] {
+  const { cluster, status } = f;
+  const { reason = "AsExpected" } = conditionOf(cluster, "Degraded") ?? {};
+  const shown = reason === "AsExpected" ? undefined : { reason, message: lastMessage(f) };
   const wasReady = conditionOf(cluster, "Ready")?.status === "True";
   return status.problems ?? ranked([wasReady ? asWarning(shown) : shown]);
 }
@@ -158,13 +154,14 @@ const explains = (diagnosis: FoundProblem, ofStage: Problem | undefined): boolea
   (hasReason(ofStage, "MemberStuck") && diagnosis.reason !== "MemberSick");
 
 /** What says more about a member than "not healthy". */
-function diagnoses(f: Facts): FoundProblem[] {
+function diagnoses(f: Facts): Diagnosis[] {
   const allServe = f.members.every(isHealthy) && f.voterCount >= f.cluster.spec.replicas;
   const held = f.cluster.spec.paused === true ? "spec.paused holds every repair: " : "";
   const toRepair = [lossProblem(f), sickProblem(f)]
     .map((it) => it && { ...it, message: held + it.message })
     .map((it) => (allServe && hasReason(it, "MemberLost", "MemberSick") ? asWarning(it) : it));
-  return [corruptProblem(f), ...toRepair].flatMap((it) => it ?? []);
+  const corrupt = corruptProblem(f);
+  return [corrupt && { ...corrupt, members: f.members }, ...toRepair].flatMap((it) => it ?? []);
 }
 
 export function corruptProblem(f: Facts): Stop | undefined {
@@ -174,18 +171,17 @@ export function corruptProblem(f: Facts): Stop | undefined {
   return { reason: "Alarm", message };
 }
 
-/** Another problem says why this member is not healthy. */
-const isDiagnosed = (f: Facts, m: ObservedMember): boolean =>
-  hasCorruptAlarm(f) ||
-  m.pod?.stuck?.startsWith("Unschedulable") ||
-  (lossOf(f.cluster, m) ?? sicknessOf(f, m)) !== undefined ||
-  (m.pod?.unreachable !== undefined && hasReason(lossProblem(f), "NodeUnreachable"));
-
-function unhealthyProblem(f: Facts): Problem | undefined {
+/** Only for members of which no diagnosis says more. */
+function unhealthyProblem(
+  f: Facts,
+  known: readonly (Diagnosis | undefined)[],
+): Problem | undefined {
+  const diagnosed = known.flatMap((it) => it?.members ?? []);
   const unhealthy = f.voters.filter((m) => !isHealthy(m));
   // No restart mends a full volume.
   const lasts =
-    unhealthy.some((m) => staysDown(f, m) && !isDiagnosed(f, m)) || fullVolumes(f) !== undefined;
+    unhealthy.some((m) => staysDown(f, m) && !diagnosed.includes(m)) ||
+    fullVolumes(f) !== undefined;
   if (!lasts || unhealthy.length === 0 || isHibernatedOrWaking(f.cluster)) return undefined;
   const list = unhealthy.map((m) => m.name).join(", ");
   const errors = unhealthy.flatMap((m) => (m.probeError ? `; ${m.name}${silence(m)}` : []));
@@ -210,10 +206,10 @@ function strangerProblem(f: Facts): Problem | undefined {
   return { reason: "UnknownMember", message };
 }
 
-/** A volume that is being replaced need not grow. A restore would even take StepFailed for a refusal of its Job. */
+/** A volume that is being replaced need not grow. */
 function growthProblem(f: Facts): Problem | undefined {
-  if (f.status.transition !== undefined && isUnderWay(f.status.transition)) return undefined;
-  const leaving = misfits(f);
+  const { transition } = f.status;
+  const leaving = transition && isBeforeSwitch(f, transition) ? f.members : misfits(f);
   const message = growthRefusal({ ...f, members: f.members.filter((m) => !leaving.includes(m)) });
   return message === undefined ? undefined : { reason: "StepFailed", message };
 }

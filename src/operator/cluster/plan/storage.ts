@@ -165,8 +165,12 @@ export function spaceProblem(f: Facts): StorageState | undefined {
   return { reason: "SpaceLow", message };
 }
 
-export function storageCondition(f: Facts): Pick<Condition, "status"> & StorageState {
-  const problem = spaceProblem(f) ?? quotaProblem(f);
+/** The quota is judged here, because the list has it only while the cluster serves, and its Alarm may be CORRUPT. */
+export function storageCondition(
+  f: Facts,
+  space: StorageState | undefined,
+): Pick<Condition, "status"> & StorageState {
+  const problem = space ?? quotaProblem(f);
   if (problem !== undefined) return { status: "False", ...problem };
   const isKnown = f.members.some((m) => freeShare(f, m) !== undefined);
   const usual: StorageState = isKnown

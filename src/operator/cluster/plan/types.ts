@@ -16,6 +16,7 @@ import type {
   WorkProgress,
 } from "../../types/index.ts";
 import type { LeafPlan } from "../objects/index.ts";
+import type { ObservedMember } from "../observe/types.ts";
 
 /** The status fields that later reconciles depend on. See src/operator/cluster/DESIGN.md#latches. */
 type Latched = Pick<
@@ -286,4 +287,9 @@ export interface StatusInput {
   readonly now: string;
   /** Whether indexes and sizes may be written now; they change all the time and wake watchers. */
   readonly freshFigures: boolean;
+}
+
+/** A problem that says why these members are not healthy. */
+export interface Diagnosis extends Problem {
+  readonly members?: readonly ObservedMember[];
 }

@@ -1,6 +1,6 @@
 /** Plans the phase Checking, which changes nothing in the old cluster. */
 
-import { conditionOf, droppedAdvice } from "../../../types/index.ts";
+import { droppedAdvice } from "../../../types/index.ts";
 import {
   annotationTemplate,
   buildPeerCheck,
@@ -8,6 +8,7 @@ import {
   peerHostname,
   tlsOf,
 } from "../../objects/index.ts";
+import { lastMessage } from "../degraded.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
 import { awaitRollout } from "./old-members.ts";
@@ -85,7 +86,7 @@ function routeAdvice({ cluster }: Facts): string {
 
 /** Degraded stays True while a failed Job is repeated, so that its alert can fire. */
 function again(f: Facts, plan: Plan): Plan {
-  const { message = "" } = conditionOf(f.cluster, "Degraded") ?? {};
+  const message = lastMessage(f);
   if (!message.startsWith(routeAdvice(f))) return plan;
   return { ...plan, problem: { reason: "ImportRefused", message } };
 }

@@ -26,7 +26,6 @@ import {
   quorum,
   quotaBytes,
   resilienceDefaults,
-  restoreResourcesAdvice,
   type SeedSource,
   seedJobDigest,
   seedJobName,
@@ -60,6 +59,7 @@ import {
   withStuckPod,
 } from "../facts.ts";
 import { pullSource } from "../import/snapshot.ts";
+import { seedJobProblem } from "../pod-waits.ts";
 import { bootstrapTransition } from "../recovery/bootstrap-restore.ts";
 import { failureAdvice, reasonOf, sourceOf } from "../recovery/phases.ts";
 import { largerSize, restoredSizes } from "../recovery/restore-size.ts";
@@ -454,12 +454,8 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   }
   const wait = waitPlan(reason, `waiting for Job ${name}`, 2_000);
   const { seedProgress, standby } = f.observed;
-  const advice = source.kind === "restore" ? `; ${restoreResourcesAdvice}` : "";
   if (job.stuck === undefined) return withProgress(wait, seedProgress ?? standby?.progress);
-  return {
-    ...wait,
-    problem: { reason: "SeedJobStuck", message: `seed Job ${name}: ${job.stuck}${advice}` },
-  };
+  return { ...wait, problem: seedJobProblem(seed, job.stuck, source.kind === "restore") };
 }
 
 function remedy(f: Facts, report: JobReport, source: SeedSource, retry: string): string {

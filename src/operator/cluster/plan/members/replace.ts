@@ -5,6 +5,7 @@ import type { Problem } from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
 import { areOthersHealthy, type Facts, isHealthy } from "../facts.ts";
 import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
+import type { Diagnosis } from "../types.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
 import { awaited } from "./leave.ts";
 
@@ -52,16 +53,17 @@ function delay(f: Facts, { member: m, cause }: Loss): Problem | undefined {
 }
 
 /** Reports lost members and unreachable nodes in condition Degraded. */
-export function lossProblem(f: Facts): Problem | undefined {
+export function lossProblem(f: Facts): Diagnosis | undefined {
   const losses = lostVoters(f);
   const [first] = losses;
   if (first !== undefined) {
+    const members = losses.map((it) => it.member);
     const why = refusal(f, first) ?? delay(f, first);
-    if (why === undefined) return { reason: "MemberLost", message: lossText(f, first) };
+    if (why === undefined) return { reason: "MemberLost", message: lossText(f, first), members };
     const others = losses.slice(1).map((l) => l.member.name);
     const also = others.length === 0 ? "" : ` (lost too: ${others.join(", ")})`;
     const message = `member ${first.member.name} is lost: ${first.what}${also}; ${why.message}`;
-    return { reason: why.reason, message };
+    return { reason: why.reason, message, members };
   }
   return silentNode(f) ?? replacingProblem(f) ?? unplaced(f);
 }
@@ -72,8 +74,9 @@ function lossText(f: Facts, { member, what }: Loss): string {
   return `member ${member.name} is lost: ${what}; the ${rest} healthy members have every acknowledged write; it is removed, its volume is kept if there is one, and a new member takes its place`;
 }
 
-function silentNode(f: Facts): Problem | undefined {
-  const m = f.voters.find((v) => v.pod?.unreachable !== undefined && v.probe === undefined);
+function silentNode(f: Facts): Diagnosis | undefined {
+  const members = f.voters.filter((v) => v.pod?.unreachable !== undefined && v.probe === undefined);
+  const [m] = members;
   const silence = m?.pod?.unreachable;
   if (m === undefined || silence === undefined) return undefined;
   const dueMs = Date.parse(silence.since) + graceMs(f.cluster);
@@ -83,7 +86,7 @@ function silentNode(f: Facts): Problem | undefined {
       ? "the operator keeps waiting, because spec.repair.automatic is false"
       : `if it does not return by ${due} (spec.repair.gracePeriod) the member is replaced`;
   const message = `the node of ${m.name} has not answered since ${silence.since}: ${next}; ${f.healthyVoters} of ${f.voterCount} members serve`;
-  return { reason: "NodeUnreachable", message };
+  return { reason: "NodeUnreachable", message, members };
 }
 
 /**

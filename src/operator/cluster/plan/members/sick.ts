@@ -4,11 +4,12 @@
  */
 
 import { timeText } from "../../../runtime/index.ts";
-import { droppedAdvice, isMixed, type MemberStatus, type Problem } from "../../../types/index.ts";
+import { droppedAdvice, isMixed, type MemberStatus } from "../../../types/index.ts";
 import { causeSick, labelDetached, labelLost } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { areOthersHealthy, type Facts, isHealthy, msSince } from "../facts.ts";
 import { graceMs } from "../loss.ts";
+import type { Diagnosis } from "../types.ts";
 
 /** After this many replacements, new volumes evidently do not help. Lost members have their own limit. */
 export const sickVolumesMax = 3;
@@ -80,7 +81,7 @@ export const isDueAsSick = (f: Facts, m: ObservedMember): boolean =>
   staysSick(f, m) && obstacle(f, m) === undefined;
 
 /** Needs a live member list. The message has no changing numbers, since each would cause a status write. */
-export function sickProblem(f: Facts): Problem | undefined {
+export function sickProblem(f: Facts): Diagnosis | undefined {
   const [m, ...others] = [...f.voters, ...f.learners]
     .filter((it) => sicknessOf(f, it) !== undefined)
     .sort((a, b) => Number(isHealthy(a)) - Number(isHealthy(b)));
@@ -91,5 +92,5 @@ export function sickProblem(f: Facts): Problem | undefined {
     ? "a new member takes its place, and its volume is kept"
     : "it is replaced if that lasts for spec.repair.gracePeriod";
   const message = `member ${m.name} is sick: ${symptomOf(f, m)}${also}; ${f.healthyVoters} of ${f.voterCount} members serve; ${why === undefined ? next : `it is not replaced: ${why}`}`;
-  return { reason: "MemberSick", message };
+  return { reason: "MemberSick", message, members: [m, ...others] };
 }

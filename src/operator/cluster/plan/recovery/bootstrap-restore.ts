@@ -25,6 +25,7 @@ import {
   revisionBump,
   storageUri,
 } from "../../objects/index.ts";
+import { lastMessage } from "../degraded.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import { markUsed } from "../handover/close.ts";
 import type { Plan } from "../types.ts";
@@ -183,7 +184,7 @@ export function awaitLookUp(f: Facts, job: Job, { kind, message, next }: NoBacku
     last?.reason === "RestoreSourceMissing" &&
     last.observedGeneration === f.cluster.metadata.generation;
   return isRepeat
-    ? { ...work, problem: { reason: "RestoreSourceMissing", message: last.message } }
+    ? { ...work, problem: { reason: "RestoreSourceMissing", message: lastMessage(f) } }
     : work;
 }
 

@@ -5,13 +5,13 @@
 
 import {
   cancelledMessage,
-  conditionOf,
   hasReason,
   isHandingOver,
   type Transition,
 } from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
 import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
+import { lastFailure } from "../degraded.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -102,12 +102,16 @@ function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
     source: sourceOf(t),
     reason: reasonOf(t),
   };
-  return (
+  const plan =
     prepareSeed(f, t) ??
     bringUpSeed(f, incarnation) ??
     awaitSeedAccess(f, t) ??
-    validate(f, t, next)
-  );
+    validate(f, t, next);
+  // The API server may refuse the Job for its `job` settings, which an EtcdRestore cannot change.
+  const hasNoJob = t.phase === "Restoring" && seed?.volume !== undefined && seed.job === undefined;
+  const isOverdue = t.kind === "Restore" && hasNoJob && msInPhase(f, t) > stuckMsMax;
+  const refusal = isOverdue ? lastFailure(f, plan) : undefined;
+  return refusal === undefined ? plan : fail(f, t, refusal.message);
 }
 
 /** Why the restore should fail instead of waiting for its seed. */
@@ -132,11 +136,6 @@ function reasonToGiveUp(
   const isSilent = t.phase === "Validating" && (next?.live === undefined || !seedAccess);
   const waited =
     msInPhase(f, t) > forQuota(f.cluster, stuckMsMax) && (stuck !== undefined || isSilent);
-  // The API server may refuse the Job for its `job` settings, which an EtcdRestore cannot change.
-  const last = conditionOf(f.cluster, "Degraded");
-  const hasNoJob = t.phase === "Restoring" && seed?.volume !== undefined && job === undefined;
-  if (hasNoJob && last?.reason === "StepFailed" && msInPhase(f, t) > stuckMsMax)
-    return last.message;
   if (waited || (stuck !== undefined && (pod?.restarts ?? 0) >= triesMax)) {
     const denial = next && seedDenial(f, next);
     return denial ?? `${t.seed}: ${stuck ?? "it does not answer"}`;
