@@ -14,6 +14,7 @@ import {
 import { readNamed } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
+import { disownPair } from "./disown-pair.ts";
 import { checkKept } from "./dropped-fields.ts";
 import { follow, type Story } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
@@ -183,6 +184,7 @@ export async function changeSpec(
   // Under an older definition, a real write would also delete the other fields that it lacks.
   checkKept(body, await patch("dryRun"));
   await patch();
+  if (change.field === "pair") await disownPair(name, context);
   stdout(`EtcdCluster ${namespace}/${name}: ${change.done}\n`);
   if (!flags.wait) return 0;
   const end: End = (now) => (isSeen(now) ? change.end(now) : undefined);

@@ -1,10 +1,10 @@
 /** The changes of a spec that make up a switchover: builds, prints and sends them. */
 import { stringify } from "yaml";
 import { annotationTargeted, type EtcdCluster, resources } from "../../operator/types/index.ts";
+import { disownPair } from "../disown-pair.ts";
 import { checkKept } from "../dropped-fields.ts";
 import { indent } from "../status/table.ts";
 import { followedSchedule, wayBack } from "./archives.ts";
-import { disownPair } from "./ownership.ts";
 import { type SwitchStage, stageOf, successorOf } from "./position.ts";
 import type { SwitchSide, SwitchSides } from "./sides.ts";
 

@@ -13,6 +13,7 @@ import { clusterPath } from "../backups/storage.ts";
 import { readCluster } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, nameOf, Refusal } from "../context.ts";
+import { disownPair } from "../disown-pair.ts";
 import { isPassing, Output } from "../follow.ts";
 import { describeAbandoned } from "../status/handover.ts";
 import {
@@ -24,7 +25,6 @@ import {
   sendIfKept,
 } from "./changes.ts";
 import { type CheckName, canBecomePair, checkNames, runChecks } from "./checks.ts";
-import { disownPair } from "./ownership.ts";
 import { adviceForGit, byPair, hasPair, leavingPage, namesPrimary } from "./pair.ts";
 import { isBefore, openId, type SwitchStage, stageOf, supersededAt, waitsOf } from "./position.ts";
 import { reopen } from "./reopen.ts";

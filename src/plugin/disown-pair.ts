@@ -2,10 +2,10 @@
  * A patch makes its sender the manager of the fields that it changes. A server-side apply of another
  * value then fails with a conflict. So the plugin gives spec.pair up after it has changed it.
  */
-import { KubeError } from "../../operator/runtime/index.ts";
-import { fieldManager, resources } from "../../operator/types/index.ts";
-import { readCluster } from "../cluster-objects.ts";
-import type { CommandContext } from "../context.ts";
+import { KubeError } from "../operator/runtime/index.ts";
+import { fieldManager, resources } from "../operator/types/index.ts";
+import { readCluster } from "./cluster-objects.ts";
+import type { CommandContext } from "./context.ts";
 
 interface ManagedFields {
   readonly manager?: string;
