@@ -39,6 +39,11 @@ const searches: Readonly<Record<string, Search>> = {
     args: (seconds) => ["test/operator/platform/cli.ts", `--seconds=${seconds}`],
     fixedIn: "test/operator/platform/seeds.sweep.test.ts",
   },
+  pairs: {
+    share: 1,
+    args: (seconds) => ["test/operator/pair/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/operator/pair/seeds.sweep.test.ts",
+  },
   fuzz: {
     share: 1,
     args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],

@@ -180,7 +180,7 @@ export class Site extends World {
     if (this.frozen) return;
     const job = this.#standbyJob;
     const id = this.#awaited;
-    const isPromoted = job !== undefined && this.#runStandby(id);
+    const isPromoted = job !== undefined && this.runStandby(id);
     if (job && !isPromoted) this.badDigests.add(job.digest);
     else this.badDigests.clear();
     super.turn();
@@ -193,13 +193,13 @@ export class Site extends World {
       this.backups.set(name, { status: this.backupResult, ...it });
     // A Job that is being deleted takes one more step.
     const report =
-      this.job?.state === "running" ? this.#runCommand(this.job.source ?? "") : undefined;
+      this.job?.state === "running" ? this.runCommand(this.job.source ?? "") : undefined;
     const state = report?.outcome === "Succeeded" ? "complete" : "running";
     if (this.job && report) this.job = { ...this.job, report, state };
     if (this.job?.deleting && !this.isJobOnDeadNode) this.job = undefined;
   }
 
-  #runStandby(id: string): boolean {
+  protected runStandby(id: string): boolean {
     const { ready, closed, outcomes } = this.storage;
     this.restoreResult = closed.get(id) ?? this.replayed + 1_000_000_000;
     if (this.promote === "Force") return true;
@@ -210,7 +210,7 @@ export class Site extends World {
   }
 
   /** One step of `hand-over` or `reopen`. */
-  #runCommand(command: string): JobReport | undefined {
+  protected runCommand(command: string): JobReport | undefined {
     const [, id = "", standby = ""] = /--id=(\S+)(?: --standby=(\S+))?/.exec(command) ?? [];
     if (command.startsWith("reopen")) return this.#reopen(id);
     const { ready, closed, outcomes } = this.storage;

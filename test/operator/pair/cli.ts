@@ -1,0 +1,6 @@
+// `npm run search -- pairs`. --seed N repeats one seed.
+
+import { searchSeeds } from "../seed-search.ts";
+import { playSeed } from "./sweep.ts";
+
+searchSeeds(playSeed);

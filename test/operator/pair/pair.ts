@@ -1,0 +1,183 @@
+/** Two sides and a client that writes. The rules are checked after every move. */
+
+import assert from "node:assert/strict";
+import type { EtcdClusterSpec, PairSpec } from "../../../src/operator/types/index.ts";
+import { reconcile, stepText } from "../story.ts";
+import { Bucket, otherThan, type Side, sides } from "./bucket.ts";
+import { PairSite } from "./pair-site.ts";
+
+export const manifest = (primary: Side, more: Partial<PairSpec> = {}): { pair: PairSpec } => ({
+  pair: { sides, primary, ...more },
+});
+
+export class Pair {
+  readonly bucket = new Bucket();
+  readonly sites = new Map<Side, PairSite>();
+  readonly log: string[] = [];
+  /** A consent suspends the rules until `assertServedBy`. */
+  hasConsent = false;
+  isWriting = true;
+  /** The writes that whoever serves must have, and the site that took the last one. */
+  #owed: { readonly writes: string; readonly site?: PairSite } = { writes: "" };
+  /** Each `primary` that a side has had since its operator last had nothing to do. */
+  readonly #wishes = { "ns/a": new Set<unknown>(), "ns/b": new Set<unknown>() };
+
+  /** What each operator saw in its last pass, if that had no step. */
+  readonly #idleAt = new Map<Side, string>();
+
+  site(side: Side): PairSite {
+    return this.sites.get(side) ?? assert.fail(`${side} is deleted`);
+  }
+
+  /** Creates the side if it is missing. */
+  apply(side: Side, spec: Partial<EtcdClusterSpec>): void {
+    this.log.push(`${side}: APPLY ${JSON.stringify(spec)}`);
+    if (this.sites.has(side)) this.site(side).edit(spec);
+    else this.sites.set(side, new PairSite(side, this.bucket, { replicas: 1, ...spec }));
+    this.#wishes[side].add(this.site(side).cluster.spec.pair?.primary);
+  }
+
+  /** Applies one manifest to the sides that exist. */
+  sync(primary: Side, more: Partial<PairSpec> = {}): void {
+    for (const side of this.sites.keys()) this.apply(side, manifest(primary, more));
+  }
+
+  /** Deletes the side's namespace, and with it the writes that are not archived. */
+  delete(side: Side): void {
+    this.log.push(`${side}: DELETE`);
+    const { writes, site } = this.#owed;
+    const archived = this.bucket.restorable.findLast((it) => writes.startsWith(it.writes));
+    if (site === this.sites.get(side)) this.#owed = { writes: archived?.writes ?? "" };
+    this.sites.delete(side);
+  }
+
+  /** One reconcile. Returns whether it had a step. */
+  operate(site: PairSite): boolean {
+    // Most passes would find nothing new but the client's writes, and a plan is costly.
+    const { cluster, members, handover, standby, lookUpJob, live } = site.observe();
+    const brief = members.map((it) => [
+      it.volume,
+      it.job,
+      it.pod?.uid,
+      it.pod?.deleting,
+      it.pod?.ready,
+      it.probe && [it.probe.leader],
+    ]);
+    const seen = JSON.stringify([
+      cluster.metadata,
+      site.now,
+      brief,
+      handover,
+      standby,
+      lookUpJob,
+      live,
+    ]);
+    if (this.#idleAt.get(site.side) === seen) return false;
+    const { plan, refused } = reconcile(site);
+    this.#idleAt.set(site.side, plan.step ? "" : seen);
+    if (plan.step)
+      this.log.push(
+        `${site.side}: ${refused ?? stepText(plan.step).slice(0, 40)}: ${plan.message}`,
+      );
+    else if (!site.job?.deleting && site.lookUpJob === undefined)
+      this.#wishes[site.side] = new Set([site.cluster.spec.pair?.primary]);
+    this.#write();
+    return plan.step !== undefined;
+  }
+
+  /** One move of the side's pods. */
+  turn(site: PairSite): void {
+    const other = otherThan(site.side);
+    const [answers, { phase }] = [this.bucket.answers[other].size, site.record];
+    site.isSourceStopped = this.sites.get(other)?.hasQuorum() !== true;
+    site.turn();
+    const wishes = this.#wishes[site.side];
+    // Without spec.pair, the single steps say what a side wants.
+    const wants = (primary: Side): boolean => wishes.has(primary) || wishes.has(undefined);
+    if (this.bucket.answers[other].size > answers)
+      assert.ok(wants(site.side), "the standby has answered, and is not its own primary");
+    if (phase !== "Closed" && site.record.phase === "Closed")
+      assert.ok(wants(other), "the source has closed, and is its own primary");
+    this.#write();
+  }
+
+  #write(): void {
+    const serving = [...this.sites.values()].filter((it) => it.serves);
+    for (const site of serving) {
+      if (!this.hasConsent) {
+        assert.equal(serving.length, 1, "both sides take writes");
+        const [first] = this.bucket.histories.keys();
+        const isFirst = first === undefined || first === site.present.clusterId;
+        assert.ok(isFirst || site.data.origin, `${site.side} has started empty`);
+        assert.ok(site.data.writes.startsWith(this.#owed.writes), `${site.side} lacks writes`);
+      }
+      if (this.isWriting) site.write();
+      this.#owed = { writes: site.data.writes, site };
+    }
+  }
+
+  /** Everything on these sides moves once. Returns whether an operator had a step. */
+  round(among: readonly Side[] = sides): boolean {
+    let hadStep = false;
+    for (const site of among.flatMap((it) => this.sites.get(it) ?? [])) {
+      hadStep = this.operate(site) || hadStep;
+      this.turn(site);
+      site.archive();
+    }
+    return hadStep;
+  }
+
+  until(isOver: () => boolean, among: readonly Side[] = sides): void {
+    for (let rounds = 0; !isOver(); rounds++) {
+      if (rounds === 300) assert.fail(`the pair does not get there\n${this.report}`);
+      this.round(among);
+    }
+  }
+
+  /** Runs until no operator takes steps. */
+  settle(among: readonly Side[] = sides): void {
+    for (let rounds = 0, idle = 0; idle < 6; rounds++) {
+      assert.ok(rounds < 300, "the steps do not end");
+      idle = this.round(among) ? 0 : idle + 1;
+    }
+  }
+
+  /** The consent to this action that the side's status names. */
+  advised(side: Side, action: string): string | undefined {
+    const status = JSON.stringify(this.site(side).cluster.status);
+    return new RegExp(`spec.pair.consent to (${action}-[\\w-]+)`).exec(status)?.[1];
+  }
+
+  consent(primary: Side, consent: string | undefined): void {
+    assert.ok(consent, `no consent is named\n${this.report}`);
+    this.hasConsent = true;
+    this.sync(primary, { consent });
+  }
+
+  /** Settles. Then the primary serves, the other side follows it, and neither has a problem. */
+  assertServedBy(primary: Side): void {
+    this.settle();
+    const [source, standby] = [this.site(primary), this.site(otherThan(primary))];
+    const states = [source, standby].flatMap((it) => [
+      it.says("Ready").split(":")[0],
+      it.says("Degraded").split(" ")[0],
+    ]);
+    assert.deepEqual(states, ["True Serving", "False", "True Standby", "False"], this.report);
+    assert.deepEqual(
+      [source.serves, standby.replica?.held?.clusterID],
+      [true, source.present.clusterId],
+    );
+    assert.deepEqual(
+      [source, standby].flatMap((it) => it.job ?? it.lookUpJob ?? []),
+      [],
+    );
+    this.hasConsent = false;
+  }
+
+  get report(): string {
+    const lines = [...this.sites].map(
+      ([side, it]) => `${side}: ${it.says("Ready")}\n${side}: ${it.says("Degraded")}`,
+    );
+    return lines.join("\n");
+  }
+}
