@@ -21,7 +21,13 @@ import { storeOf } from "../look-up/target.ts";
 import type { NamespacedName, PairQuestion } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
-import { holdersAmong, lastClusterOf, newestAmong, type StoredSide } from "./turns.ts";
+import {
+  holdersAmong,
+  lastClusterOf,
+  newestAmong,
+  openClusterOf,
+  type StoredSide,
+} from "./turns.ts";
 
 /** How long the other side may take to start its first member and its archiver. */
 const patienceMs = 120_000;
@@ -117,12 +123,23 @@ async function recordChoice(sides: Sides, keep: "own" | "other"): Promise<void> 
     keep === "own" ? holders.includes(other.name) && !canFollow(sides) : holders.length > 1;
   if (!isNeeded) return;
   const [winner, loser] = keep === "own" ? sides : [other, own];
-  const last = lastClusterOf(loser);
   // A cluster that has ended is no rival, and may have the newest data.
-  const { clusterID: abandons = "none", revision = 0 } = (last?.end ? undefined : last) ?? {};
+  const { clusterID: abandons = "none", revision = 0 } = openClusterOf(loser, sides) ?? {};
   const turn = await nextTurn([own.place, other.place]);
   const note = { says: "Taken", standby: winner.name, abandons, revision, turn } as const;
   await claimHandover(loser.place, `chosen-${turn}`, "outcome", note);
+}
+
+/** A base may only be damaged or deleted, and the data of an earlier turn may be months old. */
+function assertWhole(sides: Sides, uri: string): void {
+  const [own] = sides;
+  const [newest, open] = [newestAmong(sides, own.name), openClusterOf(own, sides)];
+  const lack = `${own.name} has served last, but ${uri} has no verified backup of that data.`;
+  if (newest === undefined) throw new BackupError("NoVerifiedBackup", lack);
+  // A log without entries shows no revision, and writes may have come before it.
+  if (newest.end === undefined || open === undefined || open.revision === newest.revision) return;
+  const loss = `Only the state of ${newest.side} at revision ${newest.revision} can be restored, without any later writes.`;
+  throw new BackupError("ArtifactMissing", `${lack} ${loss}`);
 }
 
 /** A text says what the look-up has to wait for. */
@@ -151,15 +168,7 @@ async function answer(sides: Sides, question: PairQuestion, job: Job): Promise<J
     return (reports.every(({ empty }) => empty) && reports[0]) || "A side has begun to store.";
   }
   const newest = newestAmong(sides, own.name);
-  const last = lastClusterOf(own);
-  // A base may only be damaged or deleted, and the data of an earlier turn may be months old.
-  if (newest === undefined) {
-    const message = `${own.name} has served last, but ${uri} has no verified backup of that data.`;
-    if (question.keep !== "own") throw new BackupError("NoVerifiedBackup", message);
-  } else if (newest.end && last && !last.end && last.revision > newest.revision) {
-    const message = `${own.name} has stored writes up to revision ${last.revision} in ${uri}, but their base is missing or damaged. The data that can be restored ends at revision ${newest.revision}.`;
-    if (question.keep !== "own") throw new BackupError("ArtifactMissing", message);
-  }
+  if (question.keep !== "own") assertWhole(sides, uri);
   const report = await restore(newest?.side === other.name ? other : own);
   if (report.empty)
     throw new BackupError("NoVerifiedBackup", `${uri} has handovers of this pair, but no backup.`);

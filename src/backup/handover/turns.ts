@@ -63,11 +63,18 @@ function storedSinceTakeover(side: StoredSide, sides: readonly StoredSide[]): St
   return side.stored.filter(({ clusterID }) => !over.has(clusterID));
 }
 
+/** The side's last cluster, unless that has ended. */
+export function openClusterOf(
+  side: StoredSide,
+  sides: readonly StoredSide[],
+): LastCluster | undefined {
+  const last = lastClusterOf(side, storedSinceTakeover(side, sides));
+  return last?.end === undefined ? last : undefined;
+}
+
 /** The sides that may have served last. None if nothing is stored, and two if only the user can tell. */
 export function holdersAmong(sides: readonly StoredSide[]): string[] {
-  const open = sides
-    .flatMap((it) => lastClusterOf(it, storedSinceTakeover(it, sides)) ?? [])
-    .flatMap(({ side, end }) => (end ? [] : side));
+  const open = sides.flatMap((it) => openClusterOf(it, sides)?.side ?? []);
   // The last taker may serve before it stores. A source that had closed for it goes on only by consent.
   const takers = latestOf(sides.flatMap(({ takeovers }) => takeovers))
     .filter((it) => open.length === 0 || !hasClosedSource(it))
