@@ -22,3 +22,6 @@ export const releaseBeforeIdentity = releases[3];
 
 /** The last release whose data has no ID, and whose backups record no line. */
 export const releaseBeforeIds = releases[3];
+
+/** The last release without pairs. Its handovers have no turn. */
+export const releaseBeforePairs = "bd4c2e9e";

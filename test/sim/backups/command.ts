@@ -13,6 +13,7 @@ export const backupUsage = `  --level backups --seed N [--without TROUBLE,...] [
   --level backups --mutant NAME                                     show how a mutant dies ("all": each)
     troubles: ${troubles.join(", ")}
     the family switchovers has handovers in place of restores, recoveries and promotions
+    the family pairs has two sides that take turns, get lost and ask the storage how to go on
     the family defaults has no --lineage or --schedule, plain has no archive, and upgrades begins without IDs
     mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
 

@@ -212,4 +212,13 @@ export const backupMutants: readonly BackupMutant[] = [
     diesOf: /a closed source is over/,
     seed: "switchovers/27",
   },
+  {
+    name: "source-comes-back",
+    breaks: "a side of a pair that has handed over does not serve",
+    file: "backup/handover/turns.ts",
+    find: "revision <= (note.revision ?? 0)",
+    put: "revision < (note.revision ?? 0)",
+    diesOf: /one side writes/,
+    seed: "pairs/16",
+  },
 ];

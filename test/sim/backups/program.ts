@@ -6,6 +6,7 @@ import { archiveWithDefaultLineage } from "../../../src/backup/archiver/default-
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { handOver } from "../../../src/backup/handover/hand-over.ts";
+import { lookUpPair } from "../../../src/backup/handover/pair.ts";
 import { reopen } from "../../../src/backup/handover/reopen.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
@@ -126,7 +127,7 @@ export class Program extends Actor {
     if (o.kind === "standby") return standby(o, job, this.#machine());
     if (o.kind === "hand-over") return handOver(o, job);
     if (o.kind === "reopen") return reopen(o, job);
-    if (o.kind === "newest") return runNewest(o, job);
+    if (o.kind === "newest") return o.pair ? lookUpPair(o.cluster, o.pair, job) : runNewest(o, job);
     throw new Error(`the simulator does not run ${o.kind}`);
   }
 

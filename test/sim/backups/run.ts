@@ -3,6 +3,7 @@
 import type { SimRandom } from "../random.ts";
 import { checkEnding } from "./plot/ending.ts";
 import { passingTroubles } from "./plot/nemesis.ts";
+import { Pair } from "./plot/pair.ts";
 import { Stage } from "./plot/stage.ts";
 import { Switchovers } from "./plot/switchovers.ts";
 import { Turns } from "./plot/turns.ts";
@@ -34,7 +35,10 @@ async function plot(scene: Scene): Promise<void> {
   const drawn = <T>(all: Record<string, T>): [string, T][] =>
     Object.entries(all).filter(([name]) => swarm.troubles.has(name as never));
   const passing = drawn(passingTroubles(stage, world.random.fork("nemesis")));
-  const switchovers = new Switchovers(stage, world.random.fork("switchovers"));
+  const switchovers = new (swarm.isPair ? Pair : Switchovers)(
+    stage,
+    world.random.fork("switchovers"),
+  );
   const turns: [string, () => unknown][] = swarm.hasSwitchovers
     ? [["switchovers", () => switchovers.next()]]
     : drawn(new Turns(stage, world.random.fork("turns")).byTrouble);

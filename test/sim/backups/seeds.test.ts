@@ -18,6 +18,8 @@ test("the fixed seeds have every kind of trouble", () => {
 
 const handoverSeeds = ["1", "1798626553700", "1798719441897"].map((it) => `switchovers/${it}`);
 
+const pairSeeds = ["pairs/1", "pairs/12"];
+
 const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map(
   (it) => `${it}/restores/rollbacks/wipes/twins/2`,
 );
@@ -30,7 +32,7 @@ const onceFailed = [
   "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
 ];
 
-for (const seed of [...seeds, ...handoverSeeds, ...setUpSeeds, ...onceFailed]) {
+for (const seed of [...seeds, ...handoverSeeds, ...pairSeeds, ...setUpSeeds, ...onceFailed]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

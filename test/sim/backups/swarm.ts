@@ -10,7 +10,7 @@ export const troubles = [
 export type Trouble = (typeof troubles)[number];
 
 /** A seed can name these beside its troubles. */
-export const families = ["switchovers", "defaults", "plain", "upgrades"] as const;
+export const families = ["switchovers", "pairs", "defaults", "plain", "upgrades"] as const;
 
 const ofArchives: readonly Trouble[] = ["lost-holds", "two-archivers", "keys", "promotions"];
 
@@ -21,6 +21,8 @@ export interface Swarm {
   readonly troubles: ReadonlySet<Trouble>;
   /** Handovers take the place of the other turns. */
   readonly hasSwitchovers: boolean;
+  /** The handovers are those of a pair, whose sides also get lost. */
+  readonly isPair: boolean;
   readonly members: 1 | 3;
   /** All programs and members share one clock. */
   readonly isOneMachine: boolean;
@@ -66,7 +68,8 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
   const percent = random.pick([10, 20, 35]);
   const drawn = troubles.filter((it) => random.chance(percent) || seed.split("/").includes(it));
   const members = random.pick([1, 3] as const);
-  const hasSwitchovers = seed.split("/").includes("switchovers");
+  const isPair = seed.split("/").includes("pairs");
+  const hasSwitchovers = isPair || seed.split("/").includes("switchovers");
   // A standby that cannot read the log does not answer, so the handover would wait for a person.
   const left = hasSwitchovers ? [...without, "damage", "loss", "keys"] : [...without];
   const isOf = (family: (typeof families)[number]): boolean =>
@@ -77,6 +80,7 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
   return {
     troubles: new Set(drawn.filter((it) => !left.includes(it))),
     hasSwitchovers,
+    isPair,
     members,
     isOneMachine: random.chance(30) && members === 1,
     isEncrypted: random.chance(30) || drawn.includes("keys"),
@@ -92,7 +96,7 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
     pageKeys: random.pick([10, 1000]),
     troubleMs: random.pick([120_000, 200_000, 400_000]),
     isArchived,
-    hasDefaults: isOf("defaults"),
-    upgradeMs: isOf("upgrades") ? random.pick([45_000, 100_000, 86_400_000]) : 0,
+    hasDefaults: isOf("defaults") && !isPair,
+    upgradeMs: isOf("upgrades") && !isPair ? random.pick([45_000, 100_000, 86_400_000]) : 0,
   };
 }

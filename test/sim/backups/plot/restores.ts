@@ -47,7 +47,7 @@ function targetFlags(name: string, target: Target): string[] {
 }
 
 /** The operator looks the target up first, and then restores what that has found. */
-function foundFlags({ manifest, point }: JobReport): string[] {
+export function foundFlags({ manifest, point }: JobReport): string[] {
   const { history, targetTime, targetRevision, targetIndex } = point ?? {};
   const flags = {
     ...{ key: manifest?.key, history },

@@ -45,7 +45,9 @@ export class Site {
       { length: scene.swarm.members },
       (_, at) => `http://${host}-${at}`,
     );
-    this.cluster = this.#begin(seed, seed.birth === "rollback" ? seed.copy.of.id : 1n);
+    // Only the operator runs a pair, and it gives each cluster a token of its own.
+    const id = scene.swarm.isPair ? BigInt(scene.unique()) : 1n;
+    this.cluster = this.#begin(seed, seed.birth === "rollback" ? seed.copy.of.id : id);
     if (scene.swarm.isArchived) void this.#supervise();
     if (scene.swarm.saveEveryMs > 0) void this.#schedule();
   }

@@ -47,7 +47,7 @@ export class Stage {
   }
 
   /** With a restore's report, it has the ancestors that the operator would give it. */
-  newOwner(name: string, from?: Attempt): Owner {
+  newOwner(name: string, from?: Pick<Attempt, "report">): Owner {
     const { lineage, ancestors = [] } = from?.report.manifest ?? {};
     return {
       name,

@@ -27,9 +27,17 @@ export class Standby {
   readonly #dataDir: string;
   #asked: { readonly how: Promotion; readonly atMs: number } | undefined;
   readonly #promoteFile: string;
+  readonly #flags: readonly string[];
 
   /** By default, all standbys of a seed use one file, as those of one machine would. */
-  constructor(scene: Scene, keys: Keys, name: string, promoteFile = "/standby/promote") {
+  constructor(
+    scene: Scene,
+    keys: Keys,
+    name: string,
+    promoteFile = "/standby/promote",
+    flags: readonly string[] = [],
+  ) {
+    this.#flags = flags;
     this.#promoteFile = promoteFile;
     this.#scene = scene;
     this.#keys = keys;
@@ -98,6 +106,7 @@ export class Standby {
           `--cluster=${this.name}`,
           `--promote-file=${this.#promoteFile}`,
           this.giveKeys(),
+          ...this.#flags,
         ],
         ...[`--interval=${scene.swarm.intervalMs}ms`, ...memberFlags(this.#dataDir, bump)],
       ],

@@ -1,0 +1,295 @@
+// The two sides of a pair, with real members, archivers and standbys, and the flags that the operator gives.
+
+import assert from "node:assert/strict";
+import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { lacksHistory, type Member, releasedEntry } from "../../../rigs/members/member.ts";
+import { releaseBeforePairs } from "../../../rigs/releases.ts";
+import { until } from "../../../rigs/until.ts";
+import { claimHandover } from "../../../src/backup/archive/index.ts";
+import type { JobReport } from "../../../src/backup/index.ts";
+import { ArchiveClient } from "../../../src/client/archive/index.ts";
+import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
+import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
+import { type RunningJob, startJobOf } from "../backup-rig.ts";
+import { newSeed, Standby } from "../recover-rig.ts";
+
+const [here, there] = ["ns/c", "dr/c"];
+const otherOf = (name: string): string => (name === here ? there : here);
+const bump = ["--revision-bump=1000000000", "--mark-compacted"];
+
+type Seed = Awaited<ReturnType<typeof newSeed>>;
+
+interface Side {
+  readonly name: string;
+  readonly member: Member;
+  readonly client: Client;
+  readonly flags: readonly string[];
+  readonly ancestors: readonly string[];
+  archiver?: Archiver;
+}
+
+interface FollowingSide {
+  readonly name: string;
+  readonly seed: Seed;
+  readonly standby: Standby;
+}
+
+async function reportOf(job: RunningJob): Promise<JobReport> {
+  const { report, log } = await job.ended;
+  assert.ok(report, log);
+  return report;
+}
+
+async function killAt({ child, ended }: RunningJob, pattern: RegExp): Promise<void> {
+  child.stderr?.on("data", (text: string) => pattern.test(text) && child.kill("SIGKILL"));
+  assert.match((await ended).log, pattern);
+}
+
+async function lose({ member, archiver }: Side): Promise<void> {
+  await archiver?.stop("SIGKILL");
+  await member.stop("SIGKILL");
+}
+
+const keysOf = async ({ client }: Side): Promise<string> =>
+  (await client.kv.get("k", { prefix: true })).kvs.map(({ key }) => toText(key)).join();
+
+const assertClosed = ({ client }: Side): Promise<void> =>
+  assert.rejects(client.kv.put("late", ""), (error) => isEtcdError(error, "Closed"));
+
+/** Takes the operator's steps. */
+class Pair extends AsyncDisposableStack {
+  readonly cluster: ArchivedCluster;
+  readonly first: Side;
+  /** While it is set, the Jobs are those of an older release. */
+  entry: string | undefined;
+
+  constructor(cluster: ArchivedCluster) {
+    super();
+    this.cluster = this.use(cluster);
+    this.first = this.#side(here, cluster.members[0]!, []);
+  }
+
+  #side(name: string, member: Member, ancestors: readonly string[]): Side {
+    const flags = [`--cluster=${name}`, `--endpoints=${member.endpoint}`];
+    return { name, member, client: this.use(member.client()), flags, ancestors };
+  }
+
+  async #serve(name: string, { member }: Seed, { manifest, message }: JobReport): Promise<Side> {
+    assert.ok(manifest, message);
+    this.use(member).start();
+    await member.ready();
+    return this.#side(name, member, [manifest.lineage, ...(manifest.ancestors ?? [])]);
+  }
+
+  path(name: string, object: string): string {
+    return join(this.cluster.directory, name, "archive/handovers", object);
+  }
+
+  job(command: string, ...flags: string[]): RunningJob {
+    const job = startJobOf(
+      this.entry,
+      {},
+      command,
+      `--directory=${this.cluster.directory}`,
+      ...flags,
+    );
+    return this.adopt(job, ({ child }) => void child.kill("SIGKILL"));
+  }
+
+  lookUp(name: string, ...flags: string[]): RunningJob {
+    return this.job("newest", `--cluster=${name}`, `--other-side=${otherOf(name)}`, ...flags);
+  }
+
+  /** The reason of a refusal, "follows", "empty", or the side whose data is to be restored. */
+  async verdict(name: string, ...flags: string[]): Promise<string | undefined> {
+    const { reason, follows, empty, manifest } = await reportOf(this.lookUp(name, ...flags));
+    return (
+      reason ?? (follows && "follows") ?? (empty && "empty") ?? manifest?.key.slice(0, name.length)
+    );
+  }
+
+  /** Resolves when the key can be restored. */
+  async store(side: Side, key: string): Promise<void> {
+    const flags = [
+      `--directory=${this.cluster.directory}`,
+      `--schedule=${side.name}`,
+      `--lineage=l${side.member.endpoint.split(":").at(-1)}`,
+    ];
+    side.archiver ??= this.use(
+      new Archiver(
+        [...side.flags, ...flags],
+        { BACKUP_ANCESTORS: side.ancestors.join() },
+        this.entry,
+      ),
+    );
+    await side.client.kv.put(key, "");
+    await side.archiver.complete();
+  }
+
+  async follow(name: string, wish = `TakeOver * ${name}`, kept?: Seed): Promise<FollowingSide> {
+    const seed = kept ?? (await newSeed(this.cluster));
+    const names = [`--cluster=${otherOf(name)}`, ...(this.entry ? [] : [`--other-side=${name}`])];
+    const standby = this.use(
+      new Standby(this.cluster, [...seed.flags, ...names, ...bump], {}, this.entry),
+    );
+    standby.ask(wish);
+    return { name, seed, standby };
+  }
+
+  async promoted({ name, seed, standby }: FollowingSide): Promise<Side> {
+    return await this.#serve(name, seed, await reportOf(standby.job));
+  }
+
+  handOver({ name, flags }: Side, id: string): RunningJob {
+    return this.job("hand-over", ...flags, `--id=${id}`, `--standby=${otherOf(name)}`);
+  }
+
+  async switchOver(source: Side, id: string, wish?: string): Promise<Side> {
+    const following = await this.follow(otherOf(source.name), wish);
+    assert.equal((await reportOf(this.handOver(source, id))).handover?.outcome, "Taken");
+    await assertClosed(source);
+    await lose(source);
+    return await this.promoted(following);
+  }
+
+  /** Closes the first cluster for a standby that has answered and stopped. Resolves to that standby's folder. */
+  async closeWithoutTaker(id: string, kept?: Seed): Promise<Seed> {
+    const announcing = this.handOver(this.first, id);
+    const { client, member } = this.first;
+    await until(
+      "the announcement",
+      async () =>
+        (await new ArchiveClient(client).handover(member.endpoint, {})).handover?.id === id,
+      90,
+    );
+    announcing.child.kill("SIGKILL");
+    const { seed, standby } = await this.follow(there, undefined, kept);
+    await until("the answer", () => existsSync(this.path(here, `${id}.ready.json`)), 90);
+    await standby[Symbol.asyncDispose]();
+    await killAt(this.handOver(this.first, id), /"state":"Stored"/);
+    return seed;
+  }
+
+  async recreate(name: string, ...flags: string[]): Promise<Side> {
+    const found = await reportOf(this.lookUp(name, ...flags));
+    const { manifest, point } = found;
+    assert.ok(manifest && point, found.message);
+    const seed = await newSeed(this.cluster);
+    const { code, log } = await seed.restore(
+      `--key=${manifest.key}`,
+      `--history=${point.history}`,
+      `--target-index=${point.targetIndex}`,
+      ...bump,
+    );
+    assert.equal(code, 0, log);
+    return await this.#serve(name, seed, found);
+  }
+}
+
+const waiting = /waiting for the other side/;
+
+test("a pair goes there and back, and lost sides come back with the newest data", async () => {
+  await using pair = new Pair(await startCluster(1));
+  assert.equal(await pair.verdict(here, "--may-begin"), "empty");
+  await killAt(pair.lookUp(there), waiting);
+  await pair.store(pair.first, "k1");
+  assert.equal(await pair.verdict(there), "follows");
+  const second = await pair.switchOver(pair.first, "there");
+  await pair.store(second, "k2");
+  assert.equal(await pair.verdict(here, "--may-begin"), "follows");
+
+  // Both sides are lost before the successor has stored anything.
+  await lose(await pair.switchOver(second, "back"));
+  await killAt(pair.lookUp(there), waiting);
+  const third = await pair.recreate(here, "--may-begin");
+  await pair.store(third, "k3");
+  assert.equal(await pair.verdict(there), "follows");
+  const fourth = await pair.switchOver(third, "again");
+  await pair.store(fourth, "k4");
+  await lose(fourth);
+  assert.equal(await keysOf(await pair.recreate(there)), "k1,k2,k3,k4");
+
+  const folder = join(pair.cluster.directory, there);
+  for (const name of readdirSync(folder).filter((it) => it !== "archive"))
+    rmSync(join(folder, name), { recursive: true });
+  assert.equal(await pair.verdict(there), "ArtifactMissing");
+  assert.equal(await pair.verdict(there, "--keep=own"), here);
+});
+
+test("a closed source reopens only if the handover is void, and a standby keeps its promise", async () => {
+  await using pair = new Pair(await startCluster(1));
+  const { first, cluster } = pair;
+  const revert = (id: string, ...flags: string[]): RunningJob =>
+    pair.job("reopen", ...first.flags, `--id=${id}`, "--if-voided", ...flags);
+  await pair.store(first, "k1");
+  await pair.closeWithoutTaker("one");
+  await killAt(revert("one", `--directory=${join(cluster.folder, "missing")}`), /stays closed/);
+  await assertClosed(first);
+
+  // In this copy, the source is lost and created again.
+  const copy = join(cluster.folder, "copy");
+  await first.archiver?.stop("SIGKILL");
+  cpSync(cluster.directory, copy, { recursive: true });
+  assert.equal(await pair.verdict(here, `--directory=${copy}`), here);
+  assert.ok(existsSync(join(copy, here, "archive/handovers/one.outcome.json")));
+  delete first.archiver;
+
+  // The folder that has answered is lost.
+  const { seed, standby } = await pair.follow(there);
+  assert.equal((await reportOf(pair.handOver(first, "one"))).reason, "HandoverUsed");
+  await standby[Symbol.asyncDispose]();
+  const { handover } = await reportOf(revert("one"));
+  assert.deepEqual([handover?.outcome, handover?.bumped], ["Voided", true]);
+  await pair.store(first, "k2");
+
+  await pair.closeWithoutTaker("two", seed);
+  assert.equal(await keysOf(await pair.promoted(await pair.follow(there, "", seed))), "k1,k2");
+  assert.equal((await reportOf(revert("two"))).handover?.outcome, "Taken");
+  await assertClosed(first);
+
+  // The successor serves and has stored nothing, so only the outcome keeps the source from coming back.
+  await lose(first);
+  for (let count = 0; count < 20; count++)
+    await claimHandover(cluster.store, `later-${count}`, "outcome", { says: "Voided" });
+  await killAt(pair.lookUp(here), waiting);
+  writeFileSync(pair.path(here, "two.outcome.json"), "{");
+  assert.equal(await pair.verdict(here), "SidesDiverged");
+  assert.equal(await pair.verdict(here, "--keep=own"), here);
+  assert.equal(await pair.verdict(there), "follows");
+});
+
+test("a promotion keeps the source from coming back, and diverged sides wait for a choice", async () => {
+  await using pair = new Pair(await startCluster(1));
+  await pair.store(pair.first, "k1");
+  const promoted = await pair.promoted(await pair.follow(there, "Force"));
+  await killAt(pair.lookUp(here, "--may-begin"), waiting);
+  await pair.store(pair.first, "k-abandoned");
+  await lose(pair.first);
+  assert.equal(await pair.verdict(here), "SidesDiverged");
+  await pair.store(promoted, "k2");
+  assert.equal(await pair.verdict(here, "--keep=other"), "follows");
+  // The choice is stored, and a consent that stays in Git does not overturn it.
+  assert.equal(await pair.verdict(here, "--keep=own"), "follows");
+  await lose(await pair.switchOver(promoted, "back"));
+  assert.equal(await keysOf(await pair.recreate(here)), "k1,k2");
+});
+
+test("a pair goes on from an older release's handover, and that release reads its turns", {
+  skip: lacksHistory(),
+}, async () => {
+  await using pair = new Pair(await startCluster(1));
+  const older = releasedEntry(pair.cluster.folder, releaseBeforePairs);
+  pair.entry = older;
+  await pair.store(pair.first, "k1");
+  const second = await pair.switchOver(pair.first, "old", `TakeOver old ${there}`);
+  await pair.store(second, "k2");
+  pair.entry = undefined;
+  assert.equal(await pair.verdict(here, "--may-begin"), "follows");
+  await lose(await pair.switchOver(second, "new"));
+  assert.equal(await pair.verdict(here), there);
+  pair.entry = older;
+  const { message } = await reportOf(pair.job("newest", `--cluster=${there}`));
+  assert.match(message, /handed over.* standby ns\/c/);
+});
