@@ -288,3 +288,16 @@ test("a source whose image is too old for spec.pair says so after its handover",
   assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: set spec.version/);
   assert.equal(pair.advised(a, "reopen"), undefined);
 });
+
+test("a source that stores under a new ID after its handover follows by consent", () => {
+  const pair = closed();
+  pair.settle([b]);
+  const [last] = pair.bucket.restorable;
+  assert.equal(last?.side, a);
+  const recovered = { clusterID: "recovered", history: "recovered", sequence: last.sequence + 1 };
+  pair.bucket.histories.set("recovered", { ...last, ...recovered });
+  pair.settle();
+  assert.equal(phase(pair, a), "HandedOver");
+  pair.consent(b, pair.advised(a, "follow"));
+  drill(pair, b);
+});

@@ -6,6 +6,7 @@
 import type { Successor } from "../../../../backup/index.ts";
 import {
   type AbandonedWrites,
+  consentsTo,
   type Demotion,
   type EtcdBackupSchedule,
   hasFormed,
@@ -260,14 +261,14 @@ function startAnew(f: Facts, d: Demotion): Plan {
     );
   const status = { ...f.status, clusterToken: token, seed: member };
   const { step } = latchSource({ ...f, status }, restore, source);
+  const isPlanned = isHandedOver(f.cluster) && !consentsTo("follow", f.cluster);
   const set: LatchSet = {
     ...Object.fromEntries(forgotten.map((field) => [field, undefined])),
     clusterToken: token,
     lineage: token,
     seed: member,
     ...(step?.kind === "latch" && step.set),
-    pair:
-      f.cluster.spec.pair && (isHandedOver(f.cluster) ? { start: "Standby" } : { yields: true }),
+    pair: f.cluster.spec.pair && (isPlanned ? { start: "Standby" } : { yields: true }),
     ...(isHandedOver(f.cluster)
       ? { handedOverToken: f.status.clusterToken }
       : { abandoned: abandoned(f, d) }),

@@ -102,7 +102,7 @@ function standbyOf(
     // Until the successor has a base, these members are the quickest way back.
     const isSucceeded =
       status.demotion !== undefined || (lookUpJob?.report?.follows === true && !lookUpJob.deleting);
-    const steps = isHandedOver(cluster) ? isSucceeded : consentsTo("follow", cluster);
+    const steps = (isHandedOver(cluster) && isSucceeded) || consentsTo("follow", cluster);
     return steps && status.clusterID !== undefined ? { replaces: status.clusterID } : undefined;
   }
   if (status.pair?.start !== "Standby") return undefined;

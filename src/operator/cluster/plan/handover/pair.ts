@@ -155,6 +155,9 @@ export function pairProblem(f: Facts): Problem | undefined {
   if (result === undefined || result.kind === "running" || result.kind === "follow")
     return undefined;
   const other = otherSideOf(f.cluster);
+  // A recovery of the closed members makes a cluster that no handover has ended.
+  if (result.kind === "failed" && hasReason(f.observed.lookUpJob?.report, "SidesDiverged"))
+    return blocked(`${result.message}. If ${other} serves, ${howToConsent("follow", f.cluster)}`);
   const why = result.kind === "found" ? "The newest data is this side's" : result.message;
   const message = `check ${other} and its schedule: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${howToConsent("reopen", f.cluster)}`;
   return blocked(imageAdvice(f)) ?? { reason: "NobodyServes", message };
