@@ -555,7 +555,7 @@ spec:
                   description: >-
                     Makes this cluster one of two that share an archive. One serves, and the other is its standby. Both get the same value.
                     A new cluster takes its role and its data from the storage of its schedule, and from bootstrap only if nothing is stored.
-                    Beside this field, handover and bootstrap.restore.standby have no effect.
+                    Beside this field, a new handover and standby.takeOver have no effect. handover.reopen, standby.promote and standby.replaces count as consents.
                   type: object
                   required: [sides, primary]
                   x-kubernetes-validations:
@@ -583,6 +583,9 @@ spec:
                       required: [name]
                       properties:
                         name: {type: string, minLength: 1, maxLength: 253}
+                    keepClosed:
+                      description: Keeps this side closed after its handover, with its members. It becomes the standby once this is removed.
+                      type: boolean
                     consent:
                       description: Allows one step that can lose writes. The cluster's status gives the value. It works once, and only on that side.
                       type: string
@@ -1829,6 +1832,7 @@ spec:
                   type: object
                   properties:
                     start: {type: string, enum: [New, Restore, Standby], description: "How the present members begin. New follows spec.bootstrap."}
+                    heedsPromote: {type: boolean, description: "This standby was seen without standby.promote, so that field is not left over."}
                     yields: {type: boolean, description: "This side has given up writes, and the storage may not show that yet."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.

@@ -23,4 +23,5 @@ export * from "./resources.ts";
 export * from "./restore.ts";
 export * from "./restore-request.ts";
 export * from "./services.ts";
+export * from "./step-fields.ts";
 export * from "./tls.ts";

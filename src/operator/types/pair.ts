@@ -12,6 +12,8 @@ export interface PairSpec {
   readonly scheduleRef?: ObjectRef;
   /** A value of `consentFor`. */
   readonly consent?: string;
+  /** A side that has handed over keeps its members, and does not become the standby. */
+  readonly keepClosed?: boolean;
 }
 
 export interface PairStatus {
@@ -19,6 +21,8 @@ export interface PairStatus {
   readonly start?: "New" | "Restore" | "Standby";
   /** This side has given up writes, and the storage may not show that yet. */
   readonly yields?: boolean;
+  /** This standby was seen without `standby.promote`, so that field is not left over. */
+  readonly heedsPromote?: boolean;
 }
 
 /**

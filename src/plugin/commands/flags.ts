@@ -213,7 +213,7 @@ export const commandFlags = {
     flag("--to-context=NAME", "the kubeconfig's context of the standby, if it is another"),
     flag("--apply", "run the switchover, or continue it; the command always waits"),
     flag("--ignore=CHECK...", "go on although this check fails; repeat the flag for more checks"),
-    flag("--keep-closed", "leave CLUSTER closed, and do not make it a standby; not with spec.pair"),
+    flag("--keep-closed", "leave CLUSTER closed, and do not make it a standby"),
     flag("--reopen", "void the handover and serve again, although the standby may have taken over"),
     timeout("how long --apply waits"),
   ],

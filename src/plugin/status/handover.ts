@@ -33,18 +33,18 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   if (phase === "Reopening") return ["void the handover, and serve again"];
   const other = otherSideOf(cluster);
   if (phase === "HandedOver") {
-    return [other ? `become a standby of ${other}, once that has stored a base` : follow(standby)];
+    const turns = other !== undefined && !cluster.spec.pair?.keepClosed;
+    return [turns ? `become a standby of ${other}, once that has stored a base` : follow(standby)];
   }
   return isSuperseded(cluster) ? [follow(other ?? "its successor")] : [];
 }
 
 export function describePair(cluster: EtcdCluster): string {
-  const { pair, handover } = cluster.spec;
+  const { pair } = cluster.spec;
   if (pair === undefined) return "";
   return [
     `PAIR with ${otherSideOf(cluster)}\n`,
     row("Primary", `${pair.primary}, as this side's spec says`),
-    row("No effect", handover && "spec.handover, because spec.pair replaces it"),
   ].join("");
 }
 

@@ -14,7 +14,7 @@ export interface SideChange {
   readonly when: string;
   readonly done: string;
   /** A merge patch. */
-  readonly body: { readonly metadata?: object; readonly spec: object };
+  readonly body: { readonly metadata?: { readonly annotations: object }; readonly spec: object };
 }
 
 export const changingStages = ["ARM", "HAND_OVER", "TURN_AROUND"] as const;
@@ -53,8 +53,8 @@ function handOver(sides: SwitchSides, id: string): SideChange {
   };
 }
 
-/** Throws a Refusal if the old source could not read the new one's archive. */
-async function turnAround(sides: SwitchSides): Promise<SideChange> {
+/** `more` replaces fields of bootstrap.restore. Throws a Refusal if the old source could not read the new one's archive. */
+export async function turnAround(sides: SwitchSides, more: object = {}): Promise<SideChange> {
   const { from, to } = sides;
   const { metadata, spec, status } = from.cluster;
   const { revisionBump } = spec.bootstrap?.restore ?? {};
@@ -66,6 +66,7 @@ async function turnAround(sides: SwitchSides): Promise<SideChange> {
     source: { ...way.source, ...(history && { history }) },
     ...(revisionBump !== undefined && { revisionBump }),
     standby: { replaces: status?.clusterID },
+    ...more,
   };
   const bootstrap = {
     restore: patchBetween(spec.bootstrap?.restore, restore),

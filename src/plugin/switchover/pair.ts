@@ -4,18 +4,21 @@ import {
   consentFor,
   consentsTo,
   type EtcdCluster,
+  heededPromote,
+  holdingField,
   isClosed,
   isStandby,
 } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { doing } from "../spec-changes.ts";
 import { followedSchedule } from "./archives.ts";
-import type { SideChange, SwitchWay } from "./changes.ts";
+import { type SideChange, type SwitchWay, turnAround as turnByFields } from "./changes.ts";
 import {
   awaitsHandover,
   checkUnpaused,
   follows,
   isSettled,
+  refusalOfPromote,
   refusalOfStandby,
   refusalOfStranger,
   type SwitchStage,
@@ -27,8 +30,7 @@ import type { SwitchSide, SwitchSides } from "./sides.ts";
 export const byPair: SwitchWay = {
   stageOf,
   ARM: (sides) => namePrimary(sides, sides.to, "first"),
-  HAND_OVER: (sides) =>
-    namePrimary(sides, sides.from, `once ${sides.to.title} is AwaitingHandover`),
+  HAND_OVER: handOver,
   TURN_AROUND: turnAround,
 };
 
@@ -67,17 +69,70 @@ function namePrimary(
   return [{ side, when, done: `${done}, in the new field spec.pair`, body }];
 }
 
+async function handOver(sides: SwitchSides): Promise<SideChange[]> {
+  const { from, to } = sides;
+  const when = `once ${to.title} is AwaitingHandover`;
+  const named = namePrimary(sides, from, when).map((it) => withStandbyField(sides, it));
+  const changes = await Promise.all(named);
+  const field = holdingField(from.cluster);
+  if (field === undefined) return changes;
+  const spec = heededPromote(from.cluster)
+    ? { bootstrap: { restore: { standby: { promote: null } } } }
+    : { handover: null };
+  const done = `${from.title} no longer has ${field}. Remove it from Git too`;
+  return [...changes, { side: from, when, done, body: { spec } }];
+}
+
+/**
+ * A script or an earlier plugin can promote only a side that has bootstrap.restore.standby, so a source
+ * gets that with spec.pair. Beside it, a manifest with an import would no longer apply.
+ */
+async function withStandbyField(sides: SwitchSides, change: SideChange): Promise<SideChange> {
+  const { pair, bootstrap } = sides.from.cluster.spec;
+  if (pair ?? bootstrap?.import ?? bootstrap?.restore?.standby) return change;
+  const { body } = await turnByFields(sides, { standby: {}, job: bootstrap?.restore?.job });
+  const annotations = { ...body.metadata?.annotations, ...change.body.metadata?.annotations };
+  const spec = { ...body.spec, ...change.body.spec };
+  return { ...change, body: { metadata: { annotations }, spec } };
+}
+
+/** For --keep-closed. It goes before every other change, because a pair turns around by itself. */
+export function keepClosed(sides: SwitchSides): SideChange[] {
+  const { cluster, title } = sides.from;
+  if (cluster.spec.pair === undefined || cluster.spec.pair.keepClosed) return [];
+  if (standsBy(cluster) || supersededAt(sides) !== undefined) return [];
+  const body = { spec: { pair: { keepClosed: true } } };
+  return [
+    {
+      side: sides.from,
+      when: "beforehand",
+      done: `${title} will stay closed after its handover`,
+      body,
+    },
+  ];
+}
+
+function endKeepClosed(side: SwitchSide): SideChange[] {
+  if (!side.cluster.spec.pair?.keepClosed) return [];
+  const body = { spec: { pair: { keepClosed: null } } };
+  return [{ side, when: "last", done: `${side.title} may become the standby`, body }];
+}
+
 /**
  * After a handover, the old source turns around by itself. After a promotion it needs a consent, and
  * the promoted side must name itself first, or it would hand back at once.
  */
 function turnAround(sides: SwitchSides): SideChange[] {
   const { from, to } = sides;
-  if (standsBy(to.cluster)) return [];
+  if (standsBy(to.cluster)) return endKeepClosed(from);
   const losesWrites = !standsBy(from.cluster) && supersededAt(sides) !== undefined;
   const consent = losesWrites ? consentFor("follow", from.cluster) : undefined;
   const purpose = losesWrites ? "to give up the writes that only it has" : "to be the standby";
-  return [...namePrimary(sides, to, "first"), ...namePrimary(sides, from, purpose, consent)];
+  return [
+    ...namePrimary(sides, to, "first"),
+    ...namePrimary(sides, from, purpose, consent),
+    ...endKeepClosed(from),
+  ];
 }
 
 function stageOf(sides: SwitchSides): SwitchStage {
@@ -102,8 +157,10 @@ function stageOfHandover(sides: SwitchSides): SwitchStage {
   if (consentsTo("promote", to.cluster) || consentsTo("force", to.cluster)) {
     throw new Refusal(`remove pair.consent from ${to.title}: a promotion can lose writes`);
   }
+  if (heededPromote(to.cluster) !== undefined) throw refusalOfPromote(to);
   if (!namesPrimary(to, to)) return "ARM";
-  if (namesPrimary(from, to)) return "handingOver";
+  const isHeld = holdingField(from.cluster) !== undefined && !isClosed(from.cluster);
+  if (namesPrimary(from, to) && !isHeld) return "handingOver";
   return awaitsHandover(to.cluster) ? "HAND_OVER" : "arming";
 }
 
@@ -126,7 +183,7 @@ export function adviceForGit({ from, to }: SwitchSides): string {
   }
   return [
     `This switchover adds spec.pair and the annotation ${annotationPair} to both sides. Put them into Git.`,
-    "Beside spec.pair, spec.handover and spec.bootstrap.restore.standby have no effect, and --keep-closed is refused.",
+    "Beside spec.pair, a new spec.handover and standby.takeOver have no effect.",
     `To keep those, or to get them back, see ${leavingPage}.\n`,
   ].join("\n");
 }

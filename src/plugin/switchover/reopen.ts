@@ -104,11 +104,12 @@ function ofPair(side: SwitchSide): Reopening {
     throw new Refusal(`${title} is in no handover, so there is nothing to reopen${ignored}`);
   }
   const consent = (isClosed(cluster) || phase === "Reopening") && consentFor("reopen", cluster);
+  const released = cluster.spec.pair?.keepClosed && { keepClosed: null };
   const change: SideChange = {
     side,
     when: "to void the handover",
     done: `${title} is asked to void the handover and to serve again`,
-    body: { spec: { pair: { primary: path, ...(consent && { consent }) } } },
+    body: { spec: { pair: { primary: path, ...(consent && { consent }), ...released } } },
   };
   const end: Reopening["end"] = (now) => {
     if (isTurning(now) || (!consent && isHandedOver(now))) {

@@ -25,7 +25,7 @@ import {
   sendIfKept,
 } from "./changes.ts";
 import { type CheckName, canBecomePair, checkNames, runChecks } from "./checks.ts";
-import { adviceForGit, byPair, hasPair, leavingPage, namesPrimary } from "./pair.ts";
+import { adviceForGit, byPair, hasPair, keepClosed, namesPrimary } from "./pair.ts";
 import { isBefore, openId, type SwitchStage, stageOf, supersededAt, waitsOf } from "./position.ts";
 import { reopen } from "./reopen.ts";
 import { checkNotReopened } from "./safeguards.ts";
@@ -100,12 +100,7 @@ async function chooseWay(
   id: string,
   { flags }: CommandLine,
 ): Promise<SwitchWay> {
-  if (hasPair(sides)) {
-    if (!flags["keep-closed"]) return byPair;
-    throw new Refusal(
-      `remove --keep-closed: with spec.pair, ${sides.from.title} becomes the standby by itself, and keeps its old volumes. Nothing was changed. To do without spec.pair, which an earlier switchover may have added, see ${leavingPage}`,
-    );
-  }
+  if (hasPair(sides)) return byPair;
   const isAtRest = openId(sides) === undefined && stageOf(sides, id) === "ARM";
   return isAtRest && !flags["keep-closed"] && (await canBecomePair(sides))
     ? byPair
@@ -134,13 +129,16 @@ async function readSides(here: Site, there: Site): Promise<SwitchSides> {
 const isAhead = (step: SwitchStage, stage: SwitchStage, { goal }: SwitchCourse): boolean =>
   !isBefore(step, stage) && isBefore(step, goal);
 
+const firstChanges = (sides: SwitchSides, { line }: SwitchCourse): SideChange[] =>
+  line.flags["keep-closed"] ? keepClosed(sides) : [];
+
 /** It leaves out a change that cannot be built. A check, or the step itself, says why. */
 async function changesLeft(
   sides: SwitchSides,
   stage: SwitchStage,
   course: SwitchCourse,
 ): Promise<SideChange[]> {
-  const changes: SideChange[] = [];
+  const changes = firstChanges(sides, course);
   for (const step of changingStages) {
     try {
       if (isAhead(step, stage, course)) changes.push(...(await course.way[step](sides)));
@@ -223,6 +221,10 @@ async function advance(
   const { from, to } = sides;
   const stage = course.way.stageOf(sides);
   const isPair = course.way === byPair;
+  for (const change of firstChanges(sides, course)) {
+    await sendIfKept(change);
+    output.line(change.done);
+  }
   // A pair turns around by itself, so it can pass those stages between two looks.
   if (!isBefore(stage, "settling") && (isPair || isBefore(stage, "turning"))) {
     output.line(`MOVE THE CLIENTS NOW: ${to.title} serves`);

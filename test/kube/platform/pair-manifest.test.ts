@@ -82,11 +82,23 @@ async function appliesAfterDrill(): Promise<void> {
   await applyToBoth(manifest.replace("primary: shop", "primary: dr"));
   for (const namespace of ["shop", "dr"]) {
     assert.equal((await sideIn(namespace)).cluster.spec.pair?.primary, "dr/orders");
-    await kubectl("delete", "namespace", namespace, "--wait=false");
   }
+}
+
+async function takesPromoteAfterConversion(): Promise<void> {
+  const patch = (spec: object) => api.patch(resources.etcdClusters, "shop", "orders", { spec });
+  await patch({ pair: null });
+  const sides = { from: await sideIn("shop"), to: await sideIn("dr") };
+  for (const change of await byPair.HAND_OVER(sides)) await sendIfKept(change);
+  await applyToBoth(manifest);
+  await patch({ bootstrap: { restore: { standby: { promote: "Force" } } } });
+  const { restore } = (await sideIn("shop")).cluster.spec.bootstrap ?? {};
+  assert.equal(restore?.source.location?.cluster, "dr/orders");
+  await kubectl("delete", "namespace", "shop", "dr", "--wait=false");
 }
 
 register({
   "the manual's pair has the same users, certificates and keys on both sides": sharesSecrets,
   "after a drill, the manifest and its next edit apply without a conflict": appliesAfterDrill,
+  "a converted source takes the manifest, and a runbook's promote": takesPromoteAfterConversion,
 });

@@ -196,6 +196,9 @@ test("a pair gets spec.pair at any step of a handover, with either primary", () 
       beginOldHandover(pair, a, "x");
       for (let left = at; left > 0; left--) pair.round();
       pair.sync(primary);
+      pair.settle();
+      // An unused takeOver gives a warning.
+      pair.apply(b, standbySpec({}));
       pair.assertServedBy(primary);
     }
 });
@@ -214,6 +217,8 @@ test("a source that has come back as a stale standby gets its newest data from s
   pair.settle();
   assert.equal(pair.site(a).replica?.held?.side, b);
   pair.sync(a);
+  pair.until(() => pair.site(a).serves);
+  pair.apply(a, standbySpec({}));
   drill(pair, a);
 });
 

@@ -56,11 +56,14 @@ test("it adds spec.pair, and a second run ends an interrupted one and moves the 
       assert.match(first.text, /adds spec.pair.*no effect.*#leave-a-pair/s);
       if (waits) sites.settle();
       assert.match(await ends(sites, `${forth} --apply`), /MOVE THE CLIENTS NOW/);
-      const spec = { pair: { sides, primary: dr } };
-      assert.deepEqual(sites.writes, [
-        ["b", spec],
-        ["a", spec],
-      ]);
+      assert.deepEqual(
+        sites.writes.map(([uid]) => uid),
+        ["b", "a"],
+      );
+      for (const { spec } of [sites.shop.cluster, sites.dr.cluster]) {
+        assert.deepEqual(spec.pair, { sides, primary: dr });
+        assert.deepEqual(spec.bootstrap?.restore?.standby, {}, "earlier plugins promote by it");
+      }
       assert.equal(sites.shop.cluster.metadata.annotations?.["quoin.dev/pair"], "true");
     }
   }
@@ -115,10 +118,8 @@ test("members vouch for their image, and one of several schedules is named", asy
 
 test("what a pair cannot do is refused before any change", async () => {
   const sites = paired();
-  assert.match(await ends(sites, `${forth} --apply --keep-closed`, 1), /#leave-a-pair/);
   sites.shop.setSpec({ handover: { id: "mine", standby: dr } });
   assert.match(await ends(sites, "switchover orders --reopen --apply", 1), /no effect/);
-  assert.match((await sites.quoin("status orders")).text, /No effect +spec.handover/);
   assert.match(await ends(sites, "-n dr switchover orders --reopen --apply", 1), /switch back/);
   sites.dr.setStatus({ clusterToken: "token" });
   sites.dr.setSpec({ pair: { consent: "promote-token" } });
@@ -126,6 +127,32 @@ test("what a pair cannot do is refused before any change", async () => {
   sites.dr.setSpec({ pair: { sides: ["third/orders", dr] } });
   assert.match(await ends(sites, `${forth} --apply`, 1), /sides are third\/orders/);
   assert.deepEqual(sites.writes, []);
+});
+
+test("--keep-closed holds a pair's source until a later run, also in a begun switchover", async () => {
+  for (const [sites, later, state] of [
+    [paired(), forth, "Following"],
+    [await stoppedAt("Closed"), "switchover orders --reopen", undefined],
+  ] as const) {
+    assert.match(await ends(sites, `${forth} --apply --keep-closed`), /left as it is/);
+    sites.settle();
+    assert.equal(sites.shop.cluster.status?.handover?.phase, "HandedOver");
+    await ends(sites, `${later} --apply`);
+    const { spec, status } = sites.shop.cluster;
+    assert.deepEqual([spec.pair?.keepClosed, status?.standby?.state], [undefined, state]);
+  }
+});
+
+test("it removes the promote that holds a source, and refuses one on the standby", async () => {
+  const sites = paired();
+  for (const site of [sites.shop, sites.dr]) {
+    site.setStatus({ pair: { heedsPromote: true } });
+    site.setSpec({ bootstrap: { restore: { standby: { promote: "IfSourceStopped" } } } });
+  }
+  assert.match(await ends(sites, `${forth} --apply`, 1), /remove standby.promote from dr/);
+  sites.dr.setSpec({ bootstrap: { restore: { standby: { promote: null } } } });
+  await ends(sites, `${forth} --apply`);
+  assert.deepEqual(sites.shop.cluster.spec.bootstrap?.restore?.standby, {});
 });
 
 test("it stops if a sync sets the primary back", async () => {

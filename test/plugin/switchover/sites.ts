@@ -120,7 +120,8 @@ function askedOf(cluster: EtcdCluster) {
   const { spec, status } = cluster;
   if (!spec.pair) return { ...spec.bootstrap?.restore?.standby, handover: spec.handover };
   const reopen = isPrimary(cluster);
-  const turns = isHandedOver(cluster) || consentsTo("follow", cluster);
+  const stays = spec.pair.keepClosed || consentsTo("reopen", cluster);
+  const turns = (isHandedOver(cluster) && !stays) || consentsTo("follow", cluster);
   return {
     takeOver: reopen ? "own" : undefined,
     replaces: turns ? status?.clusterID : undefined,

@@ -26,6 +26,8 @@ export interface Facts {
   readonly observed: Observed;
   readonly context: PlanContext;
   readonly cluster: EtcdCluster;
+  /** `cluster` before the translation of spec.pair. */
+  readonly stored: EtcdCluster;
   readonly status: EtcdClusterStatus;
   readonly members: readonly ObservedMember[];
   readonly voters: readonly ObservedMember[];
@@ -62,6 +64,7 @@ export function gatherFacts(seen: Observed, context: PlanContext): Facts {
     observed,
     context,
     cluster,
+    stored: seen.cluster,
     status: cluster.status ?? {},
     members,
     voters,

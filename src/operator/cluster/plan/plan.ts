@@ -13,6 +13,7 @@ import { handover, keepClosed } from "./handover/close.ts";
 import { demotion } from "./handover/demotion.ts";
 import { awaitSuccessor, pairStart } from "./handover/pair.ts";
 import { handoverWait } from "./handover/report.ts";
+import { heedPromote } from "./handover/step-fields.ts";
 import { checkImport, removePeerCheck } from "./import/check.ts";
 import { importLearner } from "./import/follow.ts";
 import { awaitQuorum } from "./import/old-members.ts";
@@ -210,6 +211,7 @@ function both(transition: Plan, present: Plan): Plan {
 function firstSeed(f: Facts): Plan | undefined {
   if (hasFormed(f.status)) return undefined;
   return (
+    heedPromote(f) ??
     pairStart(f) ??
     checkImport(f) ??
     bootstrapSource(f) ??

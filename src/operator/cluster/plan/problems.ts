@@ -29,6 +29,7 @@ import { superseded } from "./handover/demotion.ts";
 import { nobodyServes } from "./handover/nobody-serves.ts";
 import { pairProblem } from "./handover/pair.ts";
 import { handoverProblem } from "./handover/report.ts";
+import { stepFieldProblem } from "./handover/step-fields.ts";
 import { behindProblem } from "./members/behind.ts";
 import { misfits, sizeProblem } from "./members/other-storage.ts";
 import { lossProblem } from "./members/replace.ts";
@@ -86,6 +87,7 @@ const otherChecks: readonly Check[] = [
   spaceProblem,
   standbyRoomProblem,
   nobodyServes,
+  stepFieldProblem,
   superseded,
   concentration,
 ];

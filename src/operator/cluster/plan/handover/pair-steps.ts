@@ -12,6 +12,7 @@ import {
   type EtcdClusterSpec,
   type HandoverSpec,
   hasFormed,
+  holdingField,
   isClosed,
   isHandedOver,
   isHandingOver,
@@ -20,6 +21,7 @@ import {
   type SourceLocation,
   type StandbySpec,
   sideOf,
+  withStepConsent,
 } from "../../../types/index.ts";
 import { digestOf } from "../../objects/index.ts";
 import type { Observed } from "../../observe/types.ts";
@@ -68,13 +70,15 @@ export function pairRestore(
 
 /** Only planning sees the result. A cluster without spec.pair is returned as it is. */
 export function withPairSteps(observed: Observed): Observed {
-  const { cluster } = observed;
-  if (cluster.spec.pair === undefined) return observed;
+  const stored = observed.cluster;
+  if (stored.spec.pair === undefined) return observed;
+  const pair = withStepConsent(stored, stored.spec.pair);
+  const cluster = { ...stored, spec: { ...stored.spec, pair } };
   const found = pairSchedule(observed);
   const schedule = typeof found === "string" ? undefined : found;
   const { handover: _, ...rest } = cluster.spec;
   const handover = handoverOf(cluster, schedule);
-  const standby = standbyOf(observed, schedule);
+  const standby = standbyOf({ ...observed, cluster }, schedule);
   const isFromStorage = standby !== undefined || cluster.status?.pair?.start === "Restore";
   const restore = schedule && isFromStorage ? pairRestore(cluster, schedule, standby) : undefined;
   const spec = { ...rest, bootstrap: bootstrapOf(cluster, restore), ...(handover && { handover }) };
@@ -100,8 +104,9 @@ function standbyOf(
   const { status = {} } = cluster;
   if (hasFormed(status)) {
     // Until the successor has a base, these members are the quickest way back.
+    const hasBase = lookUpJob?.report?.follows === true && !lookUpJob.deleting;
     const isSucceeded =
-      status.demotion !== undefined || (lookUpJob?.report?.follows === true && !lookUpJob.deleting);
+      status.demotion !== undefined || (hasBase && !cluster.spec.pair?.keepClosed);
     const steps = (isHandedOver(cluster) && isSucceeded) || consentsTo("follow", cluster);
     return steps && status.clusterID !== undefined ? { replaces: status.clusterID } : undefined;
   }
@@ -131,6 +136,7 @@ function handoverOf(
   const to = { standby, ...(schedule && { scheduleRef: { name: schedule.metadata.name } }) };
   if (h === undefined || !isHandingOver(cluster)) {
     if (isPrimary(cluster) || clusterID === undefined || schedule === undefined) return undefined;
+    if (holdingField(cluster) !== undefined) return undefined;
     return { ...to, id: digestOf([cluster.metadata.uid, clusterID, usedHandovers[0]]) };
   }
   if (consentsTo("reopen", cluster)) return { ...to, id: h.id, reopen: true };

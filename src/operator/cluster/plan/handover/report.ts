@@ -117,7 +117,7 @@ export function handoverWait(f: Facts): Plan | undefined {
   const closed = `the cluster is closed at revision ${h.revision}`;
   if (h.phase === "HandedOver") {
     const next = f.cluster.spec.pair
-      ? "It becomes the standby once that cluster has stored a base"
+      ? `It becomes the standby once ${f.cluster.spec.pair.keepClosed ? "you remove spec.pair.keepClosed" : "that cluster has stored a base"}`
       : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${f.status.clusterID}"`;
     const message = `${closed}, and ${h.standby} has taken over. ${next}`;
     return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
