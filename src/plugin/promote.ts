@@ -156,9 +156,8 @@ async function onceLoaded(
 }
 
 /** Before 0.12, only the problem's text shows a successor. */
-const lackOf = ({ lacks, problem = "" }: ClusterStandby): string | undefined =>
-  lacks ??
-  (/has handed over to|was taken by|has already taken over/.test(problem) ? problem : undefined);
+const hasSuccessor = ({ successor, problem = "" }: ClusterStandby): boolean =>
+  successor !== undefined || /has handed over to|was taken by|has already taken over/.test(problem);
 
 function unarchivedText(standby: ClusterStandby, nowMs: number): string {
   const { revision, replayedTime } = standby;
@@ -172,23 +171,24 @@ function unarchivedText(standby: ClusterStandby, nowMs: number): string {
   return `The writes that the source has not archived. ${held}${alive}`;
 }
 
-/** Every disaster loses unarchived writes. It asks only about writes that could still be had. */
+/** `--force` is the consent to lose the source's writes. It asks only about those of another cluster. */
 async function acceptLoss(
   cluster: EtcdCluster,
   line: CommandLine,
   context: CommandContext,
 ): Promise<void> {
   const { standby } = cluster.status ?? {};
-  const avoidable = isLookingUp(cluster)
+  const isStale = standby !== undefined && hasSuccessor(standby);
+  const stored = isLookingUp(cluster)
     ? `All writes that only ${otherSideOf(cluster)} has. ${doing(cluster)}`
-    : standby && lackOf(standby);
-  const losses = [avoidable, standby && unarchivedText(standby, context.clock.wallMs())].filter(
+    : (standby?.lacks ?? (isStale && standby.problem));
+  const losses = [stored, standby && unarchivedText(standby, context.clock.wallMs())].filter(
     Boolean,
   );
   if (losses.length === 0) return;
   const lines = ["--force leaves behind:", ...losses.map((it) => `- ${it}`), ...problemOf(cluster)];
   context.stdout(`${lines.join("\n")}\n`);
-  if (avoidable === undefined || line.flags.yes) return;
+  if (!(isStale || isLookingUp(cluster)) || line.flags.yes) return;
   if (await context.confirm?.(`Let ${line.cluster} serve without these writes?`)) return;
   throw new Refusal("nothing was changed; --force --yes serves without these writes");
 }

@@ -61,8 +61,15 @@ test("after an ordinary disaster, --force names the unarchived writes and asks n
   }
 });
 
-test("stored writes are left behind only with --yes, also with an older image", async () => {
-  for (const more of [{ lacks }, { problem: lacks }]) {
+test("--force names the writes beyond a damaged archive, and a script still needs no --yes", async () => {
+  const damaged = standbyWith({ ...held, lacks: "History h is stored up to revision 90." });
+  const { said, written } = await promote("--force", damaged);
+  assert.deepEqual(written, forced);
+  assert.match(said, /revision 90/);
+});
+
+test("a successor's writes are left behind only with --yes, also with an older image", async () => {
+  for (const more of [{ lacks, successor: "other/a" }, { problem: lacks }]) {
     const stale = standbyWith({ ...held, ...more });
     const { code, text, written } = await promote("--force", stale);
     assert.deepEqual([code, written], [1, undefined]);
@@ -74,7 +81,7 @@ test("stored writes are left behind only with --yes, also with an older image", 
 test("--force waits until a new standby can tell what it lacks", async () => {
   const early = [{ state: "Starting" }, { ...held, state: "Loading" }].map(standbyWith);
   assert.deepEqual((await promote("--force", ...early, standbyWith(held))).written, forced);
-  for (const later of [[], [standbyWith({ ...held, lacks })]]) {
+  for (const later of [[], [standbyWith({ ...held, lacks, successor: "other/a" })]]) {
     const { code, written } = await promote("--force --timeout=5s", ...early, ...later);
     assert.deepEqual([code, written], [1, undefined]);
   }

@@ -202,7 +202,7 @@ export const commandFlags = {
       "--force",
       "do not wait for the source to stop; writes to a source that still runs are lost",
     ),
-    flag("--yes", "with --force: do not ask before stored writes are left behind"),
+    flag("--yes", "with --force: do not ask before a successor's writes are left behind"),
     ...waiting,
   ],
   switchover: [
