@@ -66,6 +66,25 @@ test("the source serves until both sides have the edit, in either order", () => 
   }
 });
 
+test("a standby that is applied again over its volume is not told to adopt it", () => {
+  const pair = started();
+  const { volumes } = pair.site(b);
+  pair.delete(b);
+  pair.apply(b, { ...manifest(a), bootstrap: { existingVolumes: "Adopt" } });
+  for (const [name, volume] of volumes) pair.site(b).volumes.set(name, volume);
+  pair.settle();
+  assert.match(pair.site(b).says("Degraded"), /existingVolumes to Discard/);
+  pair.apply(b, { bootstrap: { existingVolumes: "Discard" } });
+  pair.assertServedBy(a);
+});
+
+test("a standby without its spec.pair says how to leave the pair", () => {
+  const pair = started();
+  pair.apply(b, noPair);
+  pair.settle();
+  assert.match(pair.site(b).says("Degraded"), /give spec.bootstrap.restore a source and standby/);
+});
+
 test("a revert reopens the source only if the standby has not taken over", () => {
   for (const isTaken of [false, true]) {
     const pair = closed();

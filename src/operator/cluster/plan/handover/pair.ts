@@ -75,8 +75,8 @@ function withoutPair(f: Facts): Plan | undefined {
   const { restore } = f.cluster.spec.bootstrap ?? {};
   const substitute = f.status.pair?.start === "Restore" ? restore : restore?.standby;
   if (f.status.pair === undefined || substitute !== undefined) return undefined;
-  const message =
-    "put spec.pair back: the spec has lost it, and this side gets its data from the pair's storage. To give this side up, delete the EtcdCluster";
+  const fields = f.status.pair.start === "Restore" ? "a source" : "a source and standby: {}";
+  const message = `put spec.pair back: the spec has lost it, and this side gets its data from the pair's storage. To leave the pair, give spec.bootstrap.restore ${fields}. To give this side up, delete the EtcdCluster`;
   return tellStandby(f) ?? stopPlan("InvalidSpec", message);
 }
 

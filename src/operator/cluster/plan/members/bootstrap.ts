@@ -263,9 +263,10 @@ function foundVolumes(f: Facts): Plan {
   const { restore, import: imported } = f.cluster.spec.bootstrap ?? {};
   const alone = restore ? "restore the backup" : imported ? "import anew" : "start empty";
   const fresh = f.cluster.spec.pair ? "take the pair's data from the storage" : alone;
+  const adopt = tokens.size === 0 ? "" : "Adopt (run the cluster they hold) or ";
   return stopPlan(
     "VolumesFound",
-    `set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (${fresh}, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,
+    `set spec.bootstrap.existingVolumes to ${adopt}Discard (${fresh}, keep them aside): ${why[Math.min(tokens.size, 2)]}volumes of this name exist: ${names}`,
   );
 }
 
