@@ -1,5 +1,7 @@
 /** A wait that another part of the program can cut short. */
 
+import { longestTimerMs } from "../lib/longest-timer.ts";
+
 export class Wake {
   readonly #waiting = new Set<() => void>();
 
@@ -13,7 +15,7 @@ export class Wake {
         this.#waiting.delete(end);
         resolve();
       };
-      const timer = setTimeout(end, Math.min(ms, 2 ** 31 - 1));
+      const timer = setTimeout(end, Math.min(ms, longestTimerMs));
       for (const signal of signals) signal.addEventListener("abort", end);
       this.#waiting.add(end);
     });

@@ -1,5 +1,6 @@
 // The gRPC connection to one endpoint.
 
+import { longestTimerMs } from "../lib/longest-timer.ts";
 import {
   CallFailure,
   Channel,
@@ -31,9 +32,6 @@ export interface CallContext {
 
 /** Reported if the deadline passes before any connection attempt has ended. */
 const stillDialling = new DialFailure("timed out while connecting");
-
-/** The longest delay of setTimeout. A longer one fires at once. */
-export const longestTimerMs = 2 ** 31 - 1;
 
 /** Connects on first use, and reconnects automatically. */
 export class Connection implements Disposable {

@@ -1,9 +1,9 @@
 // `client.lease`: grants, renews and revokes leases.
 
 import type { LeaseId } from "../core/types.ts";
+import { longestTimerMs } from "../lib/longest-timer.ts";
 import type { rpcpb } from "../proto/client/index.ts";
 import type { CallOptions, Calls } from "./calls.ts";
-import { longestTimerMs } from "./connection.ts";
 import { RpcError } from "./errors.ts";
 import { methods } from "./methods.ts";
 import { openBidi } from "./stream.ts";

@@ -1,8 +1,8 @@
 // A lease that is renewed in the background. Locks and elections are built on it.
 
 import type { LeaseId } from "../core/types.ts";
+import { longestTimerMs } from "../lib/longest-timer.ts";
 import type { Client } from "./client.ts";
-import { longestTimerMs } from "./connection.ts";
 import { isEtcdError, RpcError } from "./errors.ts";
 
 const retryMs = 500;

@@ -1,10 +1,8 @@
 // The Clock port, implemented with Node's timers.
 
 import { performance } from "node:perf_hooks";
+import { longestTimerMs } from "../lib/longest-timer.ts";
 import type { Cancel, Clock } from "../ports/index.ts";
-
-/** The largest delay setTimeout takes; beyond it Node would fire at once. */
-const longestTimeoutMs = 2 ** 31 - 1;
 
 /** A pending `after` keeps the process alive, like any Node timer. */
 export function createClock(): Clock {
@@ -22,9 +20,9 @@ function after(ms: number, f: () => void): Cancel {
   let timer: NodeJS.Timeout;
   const arm = (leftMs: number): void => {
     timer =
-      leftMs <= longestTimeoutMs
+      leftMs <= longestTimerMs
         ? setTimeout(f, Math.max(0, Math.ceil(leftMs)))
-        : setTimeout(() => arm(leftMs - longestTimeoutMs), longestTimeoutMs);
+        : setTimeout(() => arm(leftMs - longestTimerMs), longestTimerMs);
   };
   arm(ms);
   return () => clearTimeout(timer);

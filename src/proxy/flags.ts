@@ -1,6 +1,7 @@
 // The flags of both proxies. Names and defaults: etcd server/etcdmain/gateway.go, grpc_proxy.go.
 
 import { type FlagSpec, type Flags, flag, inSection, UsageError } from "../cli/index.ts";
+import { longestTimerMs } from "../lib/longest-timer.ts";
 import { defaultLimitFlags } from "./host.ts";
 
 const duration = (value: string): Partial<FlagSpec> => ({ type: "duration", default: value });
@@ -105,5 +106,5 @@ export function refuseLeftOut(flags: Flags): void {
 export function delayMs(flags: Flags, name: string): number {
   const ms = flags.duration(name);
   if (ms < 0) throw new UsageError(`--${name}=${flags.text(name)} is negative. Write 0 or more`);
-  return Math.min(ms, 2 ** 31 - 1);
+  return Math.min(ms, longestTimerMs);
 }

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { until } from "../../rigs/until.ts";
+import { ClientConnection, lastStreamId } from "../../src/rpc/client/connection.ts";
 import {
   CallFailure,
   Channel,
@@ -18,6 +19,7 @@ import {
   DialFailure,
   MessageStream,
 } from "../../src/rpc/client/index.ts";
+import { requestFields } from "../../src/rpc/client/request-head.ts";
 import type { BaseCall, Method } from "../../src/rpc/index.ts";
 import { frame, grpcMessage, headerBlock, start } from "./fixture.ts";
 
@@ -514,4 +516,43 @@ test("closing ends calls that are under way, and an attempt to connect", async (
   const ready = silent.ready();
   silent[Symbol.dispose]();
   await assert.rejects(ready, failsWith(1, "the client is closed"));
+});
+
+test("a connection that runs out of stream ids answers all calls that it has taken", async (t) => {
+  const { port } = await start(t, { "/s/Echo": echo });
+  const socket = net.connect({ port, host: "127.0.0.1" });
+  await once(socket, "connect");
+  const connection = new ClientConnection(socket, {
+    firstStreamId: lastStreamId - 2,
+    isSecure: false,
+    streamWindowBytes: windowBytes,
+    connectionWindowBytes: windowBytes,
+    keepAliveMs: 0,
+    keepAliveTimeoutMs: 0,
+    onReady: () => socket.ref(),
+    onLeaving: () => undefined,
+    onClosed: () => undefined,
+  });
+  t.after(() => connection.close());
+  await until("the server's settings", () => connection.usable);
+  const channel = channelTo(t, { port, host: "127.0.0.1" });
+  const sizes = { receiveMessageBytes: windowBytes, receiveWindowBytes: windowBytes };
+  channel.call = (path, options, sink) => {
+    const fields = requestFields({ ...options, authority: "somewhere:1", path });
+    return connection.call({ ...options, ...sizes, fields, sink });
+  };
+  const texts = Array.from({ length: 600 }, (_, i) => `${i}`);
+  const answers = await Promise.all(texts.map((it) => unary(channel, "/s/Echo", Buffer.from(it))));
+  assert.deepEqual(
+    answers.map((it) => Buffer.from(it).toString()),
+    texts,
+  );
+  assert.equal(connection.usable, false);
+});
+
+test("a keep-alive time above 25 days does not overflow its timer", async (t) => {
+  const warnings = t.mock.method(process, "emitWarning", () => undefined);
+  const { port } = await start(t, {});
+  await channelTo(t, { port, host: "127.0.0.1" }, 2 ** 32).ready();
+  assert.deepEqual(warnings.mock.calls[0]?.arguments, undefined);
 });

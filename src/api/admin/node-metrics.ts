@@ -1,11 +1,11 @@
 /** prom-client's metrics of Node and V8. */
 import { type Histogram, monitorEventLoopDelay } from "node:perf_hooks";
 import { collectDefaultMetrics, type Registry } from "prom-client";
+import { longestTimerMs } from "../../lib/longest-timer.ts";
 import { addReadings } from "./page-metrics.ts";
 
 /** The loop's lag is sampled by a timer. prom-client's 10 ms would double the CPU of an idle member. */
 const sampleMs = 100;
-const longestTimerMs = 2 ** 31 - 1;
 
 /** A sample is the time between two runs of the timer, in nanoseconds. */
 const lagOf = (sample: number): number => Math.max(0, sample / 1e9 - sampleMs / 1000);

@@ -1,6 +1,7 @@
 /** HTTP/1.1 to one endpoint, over the sockets that the v3 client would open. */
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { explainDial } from "../../lib/connection-failure.ts";
+import { longestTimerMs } from "../../lib/longest-timer.ts";
 import { dialer, parseEndpoint, type TlsOptions } from "../tls.ts";
 import { ConnectionError, V2ClientError } from "./errors.ts";
 import { encodeFields, encodePath, type Fields } from "./url.ts";
@@ -119,7 +120,7 @@ export class Endpoint {
 
 /** No timer for 0, or for a delay that is too long for setTimeout. */
 export const startTimer = (ms: number, fire: () => void): NodeJS.Timeout | undefined =>
-  ms > 0 && ms < 2 ** 31 ? setTimeout(fire, ms) : undefined;
+  ms > 0 && ms <= longestTimerMs ? setTimeout(fire, ms) : undefined;
 
 async function readResponse(incoming: IncomingMessage): Promise<V2Response> {
   const chunks: Buffer[] = [];

@@ -1,5 +1,6 @@
 /** One call on the client. It queues outgoing messages and passes incoming ones to its sink. */
 
+import { longestTimerMs } from "../../lib/longest-timer.ts";
 import { defaultWindowBytes } from "../http2/wire.ts";
 import { gunzip, MessageReader } from "../message-reader.ts";
 import { SendQueue } from "../server/send-queue.ts";
@@ -28,8 +29,6 @@ export interface CallStart {
 }
 
 const noTrailers: Fields = new Map();
-/** The longest delay of setTimeout. Only the server enforces a later deadline. */
-const longestTimerMs = 2 ** 31 - 1;
 
 /** What a call needs from its connection. */
 interface ClientCallOwner {
@@ -69,6 +68,7 @@ export class ClientCall {
     this.#receiveWindow = start.receiveWindowBytes;
     this.#maxBytes = start.receiveMessageBytes;
     const ms = start.deadline - performance.now();
+    // Only the server enforces a later deadline.
     if (ms > longestTimerMs) return;
     this.#timer = setTimeout(() => this.finish(deadlineExceeded(), true), Math.max(0, ms));
   }

@@ -1,5 +1,6 @@
 /** The client's side of one HTTP/2 connection (RFC 9113): its calls, frames and end. */
 import type * as net from "node:net";
+import { longestTimerMs } from "../../lib/longest-timer.ts";
 import { FrameReader } from "../http2/frame-reader.ts";
 import { FrameWriter } from "../http2/frame-writer.ts";
 import {
@@ -20,6 +21,8 @@ import { ClientOutbox } from "./outbox.ts";
 
 interface ClientConnectionOptions {
   readonly isSecure: boolean;
+  /** An odd number. Only tests begin above 1. */
+  readonly firstStreamId?: number;
   /** Bytes that a server may send on a stream, and on the whole connection, before we read. */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
@@ -34,8 +37,8 @@ interface ClientConnectionOptions {
   readonly onClosed: () => void;
 }
 
-/** A connection is replaced at this id, shortly before stream ids run out. */
-const lastStreamId = 2 ** 31 - 1001;
+/** A connection is replaced at this id. The ids above it are for the calls that are queued by then. */
+export const lastStreamId = 2 ** 31 - 2 ** 26 - 1;
 
 /** Limit on control frames queued for a server that does not read. */
 const mostControlBytes = 256 * 1024;
@@ -55,7 +58,7 @@ export class ClientConnection {
   readonly #socket: net.Socket;
   readonly #options: ClientConnectionOptions;
   readonly #timers = new Set<NodeJS.Timeout>();
-  #nextId = 1;
+  #nextId: number;
   #lastReceivedMs = performance.now();
   #isReady = false;
   #isLeaving = false;
@@ -66,6 +69,7 @@ export class ClientConnection {
   constructor(socket: net.Socket, options: ClientConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#nextId = options.firstStreamId ?? 1;
     this.outbox = new ClientOutbox(options.isSecure, (call) => this.#number(call));
     const inbound = new ClientInbound(this, options.connectionWindowBytes);
     const reader = new FrameReader(
@@ -258,10 +262,11 @@ export class ClientConnection {
   }
 
   #after(ms: number, f: () => void): void {
+    const delayMs = Math.min(ms, longestTimerMs);
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
       f();
-    }, ms);
+    }, delayMs);
     timer.unref();
     this.#timers.add(timer);
   }
