@@ -7,8 +7,8 @@ import { runMembers } from "./l2/run.ts";
 import { failureReport } from "./report.ts";
 
 test("a seed with all families does exactly the same when it runs twice", async () => {
-  // "off" would take troubles away.
-  const seed = `${familyNames.filter((name) => name !== "off").join("/")}/1`;
+  // "off" would take troubles away, and "old" the forming of the cluster.
+  const seed = `${familyNames.filter((name) => name !== "off" && name !== "old").join("/")}/1`;
   const first = await runMembers(seed);
   assert.ok(first.ok, first.ok ? "" : failureReport(first));
   assert.deepEqual(await runMembers(seed), first);

@@ -32,7 +32,8 @@ export class Archiver {
   readonly #cluster: World2;
   readonly #random: SimRandom;
   /** By index. */
-  readonly #moments: Moment[] = [{ committedUs: 0 }];
+  readonly #moments: Record<number, Moment> = {};
+  #committed: number;
   #histories = 0;
   /** The end of the history. Undefined before it has begun. */
   #last: quoinpb.Position | undefined;
@@ -48,6 +49,7 @@ export class Archiver {
 
   constructor(w: World2) {
     this.#cluster = w;
+    this.#committed = w.witness.baseIndex;
     this.#random = w.world.random.fork("archiver");
     w.onBoot.push((host, member) => this.#watch(host, member));
     w.witness.onApplied.push((_, index) => {
@@ -75,7 +77,8 @@ export class Archiver {
     const { archive } = member;
     const committed = archive.committed.bind(archive);
     archive.committed = (index) => {
-      while (this.#moments.length <= index) this.#moments.push({ committedUs: world.nowUs });
+      while (this.#committed < index)
+        this.#moments[++this.#committed] = { committedUs: world.nowUs };
       committed(index);
     };
     const { wal } = host.log as NonNullable<Host["log"]>;

@@ -44,7 +44,12 @@ export class AuthHistory {
 
   constructor(w: World2, model: AuthModel) {
     this.#cluster = w;
-    let last: AuthState = { index: 0, revision: 1, auth: model.copy(), disabledAt: 0 };
+    let last: AuthState = {
+      index: 0,
+      revision: w.witness.model.firstRevision,
+      auth: model.copy(),
+      disabledAt: 0,
+    };
     this.#states = [last];
     w.onBoot.push(({ name }) => this.#applied.set(name, new Set()));
     w.witness.onApplied.push((who, index) => {

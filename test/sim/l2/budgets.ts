@@ -52,12 +52,13 @@ export class Budgets {
   readonly #received = new Map<Host, number>();
   #catchUpSinceUs = 0;
   #isCatchingUp = false;
-  #revisionsSeen = 0;
+  #revisionsSeen: number;
   #revisionBytesMax = 0;
   #valueBytesMax = 0;
 
   constructor(w: World2) {
     this.#cluster = w;
+    this.#revisionsSeen = w.witness.model.firstRevision;
     w.onBoot.push((host, member) => this.#watch(host, member));
     w.onCalm.push(() => {
       this.restartCatchUp();
@@ -127,7 +128,8 @@ export class Budgets {
     const { swarm } = this.#cluster;
     const names = [...disk.sizes(snapDir).keys()];
     const count = (pattern: RegExp): number => names.filter((name) => pattern.test(name)).length;
-    const entries = member.appliedIndex - newestMarker(names);
+    const entries =
+      member.appliedIndex - Math.max(newestMarker(names), this.#cluster.witness.baseIndex);
     return [
       [
         "memory: tier at rest",

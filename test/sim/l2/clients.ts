@@ -94,7 +94,7 @@ export class Clients {
   /** Call it at the end of the run. */
   checkEnd(): void {
     if (this.pending.size === 0) this.#cluster.shares.checkSettled();
-    for (const { key, now } of this.#cluster.witness.model.changes.flat()) {
+    for (const { key, now } of Object.values(this.#cluster.witness.model.changes).flat()) {
       const code = this.#refused.get(tagOf(now?.value ?? ""));
       if (code !== undefined) throw new Violation(`a write of ${key} got ${code} and took effect`);
     }
@@ -323,7 +323,9 @@ export class Clients {
   #range(host: Host, member: Member, serializable: boolean): void {
     const { model } = this.#cluster.witness;
     const [key, rangeEnd] = this.#span();
-    const old = this.#random.chance(25) ? this.#random.between(1, model.revision) : 0;
+    const old = this.#random.chance(25)
+      ? this.#random.between(model.firstRevision, model.revision)
+      : 0;
     const request = rpcpb.newRangeRequest({
       key,
       rangeEnd,

@@ -52,7 +52,7 @@ export class World2 {
     this.module = module;
     world.quiet = new Set(["soon", "timer", "disk", "sync", "engine write", "client", "chunk"]);
     this.network = new SimNetwork(world, swarm.network);
-    this.witness = new Witness(world);
+    this.witness = new Witness(world, swarm.age);
     this.shares = new Shares(this);
     this.connections = swarm.faults.has("peer") ? new Connections(this) : undefined;
     world.check = () => this.#check();

@@ -2,6 +2,7 @@
  * The seed families that add one kind of trouble each. A seed names its families, as in "dup/7" or
  * "dup/behind/7". `npm test` runs the fixed seeds listed here. `npm run sim` also draws fresh ones.
  */
+import { crossings } from "./old-age.ts";
 
 export interface Family {
   /** What the family adds, for the command's help. */
@@ -177,6 +178,11 @@ export const families = {
     adds: "some or all members neither step aside nor share fairly, and snapshots are etcd's files",
     seeds: ["off/1", "off/behind/2", "off/sick/3", "off/peer/behind/4"],
     troubles: ["snapshot as bolt"],
+  },
+  old: {
+    adds: "the revision, the log index, the term and the clocks cross 2^31 or 2^32",
+    seeds: ["old/6", "old/copies/2", "old/archive/tokens/3"],
+    troubles: crossings,
   },
 } as const satisfies Record<string, Family>;
 

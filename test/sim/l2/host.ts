@@ -1,5 +1,6 @@
 /** A simulated machine that runs a real member. Its files survive restarts of the member. */
 import { createHash } from "node:crypto";
+import { writeOldData } from "../../../rigs/members/old-age.ts";
 import type { ClusterId } from "../../../src/core/types.ts";
 import type { FaultPoint, Faults, Logger } from "../../../src/ports/index.ts";
 import { JsonWebTokens } from "../../../src/server/auth/jwt.ts";
@@ -14,7 +15,7 @@ import type { World2 } from "./cluster.ts";
 import type { ApplyOutcome } from "./compare.ts";
 import { receiveInto } from "./copies.ts";
 import { Engines, loadInto } from "./engines.ts";
-import { copiesSnapshots, dataDir, type InitialCluster, optionsOf } from "./options.ts";
+import { copiesSnapshots, dataDir, type InitialCluster, optionsOf, snapDir } from "./options.ts";
 import { Wire, type WireResponse } from "./transport.ts";
 
 /**
@@ -97,6 +98,10 @@ export class Host {
     return this.#clock?.wallMs();
   }
 
+  get nowMs(): number | undefined {
+    return this.#clock?.nowMs();
+  }
+
   start(): void {
     const { world } = this.#cluster;
     this.starts++;
@@ -174,11 +179,15 @@ export class Host {
     await this.#disk.syncDir("/");
     const clock = new SimClock(world, actor, this.#cluster.swarm.faults.has("turns") ? 1000 : 0);
     clock.wallSkewMs = this.#wallSkewMs;
+    const { age } = this.#cluster.swarm;
+    clock.firstMs = age?.clockMs ?? 0;
     this.#clock = clock;
     const options = optionsOf(this.#cluster.swarm, this.slot, this.#initial);
     const wire = this.#wire(actor, clock);
     this.wire = wire;
     const ports = this.#ports(actor, clock, wire);
+    if (age && this.#initial.state === "new" && !(await this.#disk.exists(snapDir)))
+      await writeOldData(options, age, ports);
     const booted = await module.boot(options, ports);
     const { state } = booted;
     const member = new module.Member(options, ports, booted);

@@ -46,12 +46,13 @@ interface ModelLease {
 }
 
 export class Model {
-  revision = 1;
-  compactRevision = -1;
+  readonly firstRevision: number;
+  revision: number;
+  compactRevision: number;
   /** Undefined if the run does not check permissions. */
   auth: AuthModel | undefined;
   /** Changes by revision, in order within it. */
-  readonly changes: ModelChange[][] = [];
+  readonly changes: Record<number, ModelChange[]> = {};
   readonly leases = new Map<bigint, ModelLease>();
   readonly #leaseOf = new Map<string, bigint>();
   /** The members for which NOSPACE is raised. */
@@ -63,6 +64,13 @@ export class Model {
   #handover = { index: 0, isClosed: false };
 
   readonly #quotas = new QuotaModel();
+
+  /** The model of an old cluster begins without keys, at a compacted revision. */
+  constructor(compactRevision = -1) {
+    this.compactRevision = compactRevision;
+    this.firstRevision = Math.max(1, compactRevision);
+    this.revision = this.firstRevision;
+  }
 
   /** The tenants with their usage and limits. */
   get tenants(): string {
@@ -113,7 +121,8 @@ export class Model {
     to: number,
   ): (ModelChange & { revision: number })[] {
     const found: (ModelChange & { revision: number })[] = [];
-    for (let revision = from; revision <= Math.min(to, this.revision); revision++) {
+    const first = Math.max(from, this.firstRevision);
+    for (let revision = first; revision <= Math.min(to, this.revision); revision++) {
       for (const c of this.changes[revision] ?? []) {
         if (c.key >= start && c.key < end) found.push({ ...c, revision });
       }

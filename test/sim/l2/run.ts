@@ -17,6 +17,7 @@ import { DiskTrouble } from "./disk-trouble.ts";
 import { startLeaseHolders } from "./lease-holders.ts";
 import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
+import { countCrossings } from "./old-age.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
 import { startTenants } from "./quotas/tenants.ts";
 import { crashBeforeCut, missNewPassword } from "./scenes.ts";
@@ -238,6 +239,7 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
   const isIdle = (): boolean => w.serving.every((h) => h.member?.counts.proposalsPending === 0);
   if (!w.swarm.faults.has("bare")) await wait("end of the pending writes", isIdle);
   clients.checkEnd();
+  countCrossings(w);
   if (w.swarm.faults.has("scenes")) {
     if (tokens !== undefined) await missNewPassword(w, wait, tokens);
     if (budgets !== undefined) await crashBeforeCut(w, wait);
@@ -249,8 +251,9 @@ async function liveness(w: World2, load: Load, limitUs: number): Promise<void> {
 function compactionUs({ swarm, witness }: World2): number {
   if (!swarm.faults.has("slices")) return 0;
   const { batch, sleepMs } = swarm.compaction;
+  const { revision, firstRevision } = witness.model;
   // A revision has about two rows at most, on average.
-  return Math.ceil((2 * witness.model.revision) / batch) * sleepMs * 1000;
+  return Math.ceil((2 * (revision - firstRevision + 1)) / batch) * sleepMs * 1000;
 }
 
 /**

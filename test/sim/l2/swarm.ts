@@ -4,6 +4,7 @@ import type { MemberOptions } from "../../../src/server/index.ts";
 import type { NetworkFaults } from "../ports/network.ts";
 import { SimRandom } from "../random.ts";
 import { familyNames } from "./families.ts";
+import { type ClusterAge, drawAge } from "./old-age.ts";
 
 /** Each seed enables some of these at random. Shrinking disables them one by one. */
 const drawn = [
@@ -149,6 +150,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
   }),
   copies: ({ voters }) => ({ voters: Math.max(3, voters) }),
   off: (_, random) => ({ isMixed: random.chance(50) }),
+  old: (_, random) => ({ age: drawAge(random) }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -213,6 +215,8 @@ export interface MemberSwarm {
   readonly isOperated?: boolean;
   /** With "off", every second member keeps its defaults, as during a change of the flags. */
   readonly isMixed?: boolean;
+  /** Where the counters and clocks start. Without it, the cluster is new. */
+  readonly age?: ClusterAge;
   readonly voters: number;
   readonly faults: ReadonlySet<MemberFault>;
   readonly network: NetworkFaults;

@@ -26,10 +26,11 @@ export class V2Model {
   readonly #events: V2Event[] = [];
   readonly #trees: Tree[] = [new Map()];
   readonly #requestIds = new Set<string>();
-  #revision = 1;
+  #revision: number;
 
   constructor(store: Model) {
     this.#store = store;
+    this.#revision = store.firstRevision;
   }
 
   /** The event with index i is at position i - 1. */

@@ -1,5 +1,6 @@
 /** Applies the committed log to the model, and checks every member's results against it. */
 import { hash } from "node:crypto";
+import type { Age } from "../../../rigs/members/old-age.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
 import { describeTenants } from "../../core/mvcc/quotas/model.ts";
@@ -30,7 +31,9 @@ const leaseSharePercent = 85;
 const shortTtlSeconds = 10;
 
 export class Witness {
-  readonly model = new Model();
+  readonly model: Model;
+  /** The log begins after this index. */
+  readonly baseIndex: number;
   readonly #world: World;
   readonly #entries = new Map<number, WitnessedEntry>();
   #lastIndex = 0;
@@ -57,7 +60,9 @@ export class Witness {
   events = 0;
   expired = 0;
 
-  constructor(world: World) {
+  constructor(world: World, age?: Age) {
+    this.model = new Model(age?.revision);
+    this.baseIndex = age?.index ?? 0;
     this.#world = world;
   }
 
@@ -119,7 +124,7 @@ export class Witness {
 
   /** Checks a member's revision at an applied index. */
   reached(who: string, index: number, revision: number): void {
-    const expected = this.#entryUpTo(index)?.revision ?? 1;
+    const expected = this.#entryUpTo(index)?.revision ?? this.model.firstRevision;
     if (revision !== expected) {
       fail(`${who} is at revision ${revision} with ${index} applied, expected ${expected}`);
     }
@@ -210,7 +215,7 @@ export class Witness {
   /** The last entry with a request at or below an index. */
   #entryUpTo(index: number): WitnessedEntry | undefined {
     let i = index;
-    while (i > 0 && !this.#entries.has(i)) i--;
+    while (i > this.baseIndex && !this.#entries.has(i)) i--;
     return this.#entries.get(i);
   }
 

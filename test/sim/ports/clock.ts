@@ -12,6 +12,8 @@ export class SimClock implements Clock {
   readonly #actor: Actor;
   /** How wrong the wall clock is, in milliseconds; a jump changes it. */
   wallSkewMs = 0;
+  /** What `nowMs` shows when the world begins. */
+  firstMs = 0;
   readonly #turnUs: number;
 
   /** `turnUs`: how long each turn of the loop takes. */
@@ -22,7 +24,7 @@ export class SimClock implements Clock {
   }
 
   nowMs(): number {
-    return (this.#world.nowUs * this.#actor.ratePpm) / 1_000_000_000;
+    return this.firstMs + (this.#world.nowUs * this.#actor.ratePpm) / 1_000_000_000;
   }
 
   wallMs(): number {
