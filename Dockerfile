@@ -14,17 +14,13 @@ ARG RUN_BASE=gcr.io/distroless/cc-debian13:nonroot
 FROM --platform=$BUILDPLATFORM docker.io/library/node:26-trixie-slim AS build
 WORKDIR /build
 
-# Install the packages to bundle and collect their licences. This step is the same for every target.
+# Install the packages to bundle. This step is the same for every target.
 COPY package.json package-lock.json .npmrc ./
 RUN --mount=type=cache,target=/root/.npm \
     --mount=type=secret,id=npmrc,target=/root/.npmrc --mount=type=secret,id=ca \
     set -eu; \
     if [ -e /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi; \
-    npm ci --ignore-scripts; \
-    npm ls --omit=dev --all --parseable | tail -n +2 | while read -r folder; do \
-      mkdir -p "/quoin/licenses/${folder#*/node_modules/}"; \
-      find "$folder" -maxdepth 1 -iname 'licen[cs]e*' -exec cp {} "/quoin/licenses/${folder#*/node_modules/}/" \; ; \
-    done
+    npm ci --ignore-scripts
 
 # Node and RocksDB need libatomic, which the runtime image lacks. Scanners and the release's SBOM
 # read the package's version from status.d.
@@ -52,6 +48,7 @@ RUN --mount=type=cache,target=/root/.npm \
     set -eu; \
     if [ -e /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi; \
     cpu=$TARGETARCH; if [ $cpu = amd64 ]; then cpu=x64; fi; \
+    mkdir /quoin; \
     cp package.json package-lock.json .npmrc /quoin/; \
     cd /quoin; \
     npm pkg delete devDependencies scripts version; \
@@ -72,6 +69,7 @@ COPY tsconfig.json ./
 COPY src src
 COPY tools/bundle tools/bundle
 RUN set -eu; \
+    node tools/bundle/notices/cli.ts /quoin/licenses; \
     npm run bundle -- --outdir=/quoin/dist/bin; \
     cd /quoin; \
     if [ $TARGETARCH != "$(dpkg --print-architecture)" ]; then rm dist/bin/*-program.cache; fi; \

@@ -130,10 +130,11 @@ test("krew's manifest fits the tarballs, which have no link", async () => {
   }
 });
 
-test("each tarball has the manual, the security policy and the licence", async () => {
+test("each tarball has the manual, the security policy and the licences", async () => {
+  const licences = ["LICENSE", "licenses/node", "licenses/npm/rocksdb-native/rocksdb.txt"];
   for (const name of built.map((it) => tarballOf(it.name))) {
     const listing = (await execute(["tar", "-tf", join(out, `${name}.tar.gz`)])).split("\n");
-    for (const file of ["README.md", "SECURITY.md", "LICENSE", "Documentation/install.md"])
+    for (const file of ["README.md", "SECURITY.md", "Documentation/install.md", ...licences])
       assert.ok(listing.includes(`${name}/${file}`), `${name} lacks ${file}`);
   }
 });

@@ -27,6 +27,14 @@ export const tarballName = (version: string, { name }: Architecture): string =>
 /** They start the quoin beside them. They are no links, because krew refuses a tarball that has one. */
 const scripts = ["kubectl-quoin", "kubectl_complete-quoin"];
 
+/** For the embedded C and C++ libraries. GCC's notice covers libatomic too. */
+const debianNotices = [
+  "doc/libc6/copyright",
+  "doc/gcc-*-base/copyright",
+  "common-licenses/LGPL-2.1",
+  "common-licenses/GPL-3",
+];
+
 export async function writeTarball(
   version: string,
   image: Image,
@@ -69,7 +77,10 @@ function addDocuments({ files }: Image, folder: string): void {
   copy(join(files, "quoin/licenses"), "licenses/npm");
   copy(join(files, "usr/local/share/licenses/node"), "licenses/node");
   const share = join(files, "usr/share");
-  const notices = ["doc/{libc6,gcc-*-base}/copyright", "common-licenses/{LGPL-2.1,GPL-3}"];
-  for (const file of globSync(notices, { cwd: share }))
-    copy(join(share, file), `licenses/debian/${file}`);
+  for (const pattern of debianNotices) {
+    const found = globSync(pattern, { cwd: share });
+    if (found.length === 0)
+      throw new Error(`the image lacks /usr/share/${pattern}: use a base image that has it`);
+    for (const file of found) copy(join(share, file), `licenses/debian/${file}`);
+  }
 }

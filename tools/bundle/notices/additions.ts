@@ -1,0 +1,24 @@
+// The licence texts that packages do not bring themselves.
+
+interface Addition {
+  /** Files in texts/. */
+  readonly texts: readonly string[];
+  /** For native code: the version whose binary was examined. Another may link other libraries. */
+  readonly version?: string;
+}
+
+const apache = "Apache-2.0.txt";
+const rust = ["rust-crates.txt", apache];
+
+export const additions: Readonly<Record<string, Addition>> = {
+  "@aws-sdk/credential-provider-http": { texts: [apache] },
+  "@aws-sdk/credential-provider-login": { texts: [apache] },
+  "@aws-sdk/nested-clients": { texts: [apache] },
+  "@nodable/entities": { texts: ["nodable.txt"] },
+  "@node-rs/bcrypt": { version: "1.10.7", texts: rust },
+  "@node-rs/crc32": { version: "1.10.8", texts: rust },
+  "@node-rs/xxhash": { version: "1.7.8", texts: rust },
+  "data-uri-to-buffer": { texts: ["data-uri-to-buffer.txt"] },
+  koffi: { version: "3.3.6", texts: [] },
+  "rocksdb-native": { version: "3.18.1", texts: ["rocksdb.txt", apache] },
+};
