@@ -70,10 +70,11 @@ test(
       ...parse(block("HyperShift", 0)).spec,
     });
     await cluster.settled(3);
+    await execute(["bash", "-ec", page.commands("HyperShift").replace(/shop\S*/g, namespace)]);
+    assert.ok(await field("orders-client", "etcd-client-ca.crt"));
     using hosted = await connect(
-      ...["etcd-client-ca.crt", "etcd-client.crt", "etcd-client.key"].map((it) =>
-        field("orders-client", it),
-      ),
+      cluster.kubectl("get", "configmap", "etcd-ca", "-o=jsonpath={.data.ca\\.crt}"),
+      ...["etcd-client.crt", "etcd-client.key"].map((it) => field("orders-client", it)),
     );
     await hosted.kv.put("hypershift", "1");
 
