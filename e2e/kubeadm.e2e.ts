@@ -1,9 +1,14 @@
-// The image in kubeadm's static pod for etcd, under a real kubelet. The manifest follows Kubernetes'
-// cmd/kubeadm/app/phases/etcd/local.go.
+// The recipe for kubeadm in docs/integrations.md. kubeadm writes the certificates and the static pod,
+// and a real kubelet runs it.
 
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { authority, leaf } from "../rigs/certificates.ts";
+import { connect } from "node:tls";
+import { parse } from "yaml";
+import { buildTools } from "../rigs/commands.ts";
+import { Page } from "../rigs/manual-page.ts";
 import type { Pod } from "../src/operator/types/index.ts";
 import {
   createNamespace,
@@ -21,100 +26,73 @@ const node = (await kubectl(["get", "nodes", "-o=jsonpath={.items[-1:].metadata.
 const address = await kubectl(["get", "node", node, "-o=jsonpath={.status.addresses[0].address}"]);
 const onNode = (line: string, input?: string): Promise<string> =>
   execute(["bash", "e2e/cluster/node.sh", "exec", node.slice(4), "sh", "-euc", line], input);
-const url = (host: string, port: number): string =>
-  `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
 
+const page = new Page("docs/integrations.md");
+const [tools] = await buildTools(["kubeadm"]);
+/** A node's /etc is the machine's, so kubeadm gets this folder of the node as its root. */
+const rootfs = "/var/lib/kubeadm";
 const pki = "/etc/kubernetes/pki/etcd";
-/** A node's /etc is the machine's, so the certificates and the manifest are in its own /var/lib. */
-const hostPki = "/var/lib/etcd-pki";
+const pod = `etcd-${node}`;
 const manifestFile = "/var/lib/static-pods/etcd.yaml";
 
-/** What differs between kubeadm's releases. */
-interface Kubeadm {
-  readonly flags: readonly string[];
-  readonly probes: Readonly<Record<string, string>>;
-  /** Overrides fields of the container. */
-  readonly changes?: object;
+const withKubeadm = (script: string, input?: string): Promise<string> =>
+  onNode(
+    `kubeadm() { "${tools}/kubeadm" "$@" --rootfs=${rootfs} --config=/config.yaml; }\n${script}`,
+    input,
+  );
+
+/** The manual's patch, with the image under test and other `fields` in its container. */
+function recipe(fields: object = {}): { spec: { containers: object[] } } {
+  const patch = parse(page.blocks.find((it) => it.heading === "kubeadm")?.text ?? "");
+  Object.assign(patch.spec.containers[0], { image }, fields);
+  return patch;
 }
 
-const for35 = [
-  "--experimental-initial-corrupt-check=true",
-  "--experimental-watch-progress-notify-interval=5s",
-];
-const for36 = ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"];
-const byHealth = {
-  livenessProbe: "/health?exclude=NOSPACE&serializable=true",
-  startupProbe: "/health?serializable=false",
-};
-const byChecks = { livenessProbe: "/livez", readinessProbe: "/readyz", startupProbe: "/readyz" };
-
-function staticPod(name: string, { flags, probes, changes }: Kubeadm, runAsUser?: number): object {
-  const [client, peer] = [url(address, 2379), url(address, 2380)];
-  const command = [
-    "etcd",
-    `--name=${node}`,
-    "--data-dir=/var/lib/etcd",
-    `--listen-client-urls=${url("127.0.0.1", 2379)},${client}`,
-    `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-    `--initial-cluster=${node}=${peer}`,
-    "--listen-metrics-urls=http://127.0.0.1:2381",
-    "--snapshot-count=10000",
-    ...Object.entries({ "": "server", "peer-": "peer" }).flatMap(([side, file]) => [
-      `--${side}cert-file=${pki}/${file}.crt`,
-      `--${side}key-file=${pki}/${file}.key`,
-      `--${side}trusted-ca-file=${pki}/ca.crt`,
-      `--${side}client-cert-auth=true`,
-    ]),
-    ...flags,
-  ];
-  // kubeadm probes every ten seconds.
-  const probeOf = (path: string): object => ({
-    httpGet: { host: "127.0.0.1", path, port: 2381, scheme: "HTTP" },
-    ...{ periodSeconds: 1, timeoutSeconds: 15, failureThreshold: 120 },
-  });
-  const volume = (name: string, path: string): object => ({
-    name,
-    hostPath: { path, type: "DirectoryOrCreate" },
-  });
-  const container = {
-    ...{ name: "etcd", image, imagePullPolicy: "IfNotPresent", command },
-    resources: { requests: { cpu: "100m", memory: "100Mi" } },
-    volumeMounts: [
-      { name: "etcd-data", mountPath: "/var/lib/etcd" },
-      { name: "etcd-certs", mountPath: pki },
-    ],
-    ...Object.fromEntries(Object.entries(probes).map(([kind, path]) => [kind, probeOf(path)])),
-    ...changes,
-  };
-  const spec = {
-    containers: [container],
-    hostNetwork: true,
-    priority: 2000001000,
-    priorityClassName: "system-node-critical",
-    securityContext: { seccompProfile: { type: "RuntimeDefault" }, runAsUser },
-    volumes: [volume("etcd-data", "/var/lib/etcd"), volume("etcd-certs", hostPki)],
-  };
-  return { apiVersion: "v1", kind: "Pod", metadata: { name, namespace }, spec };
-}
-
-/** Replaces the manifest, and returns the name of the pod that mirrors it in the API. */
-async function put(name: string, kubeadm: Kubeadm, runAsUser?: number): Promise<string> {
-  const manifest = JSON.stringify(staticPod(name, kubeadm, runAsUser));
-  await onNode(`cat >/var/lib/etcd.next; mv /var/lib/etcd.next ${manifestFile}`, manifest);
-  return `${name}-${node}`;
+/** Has kubeadm write the manifest with a patch, and waits until the kubelet has taken it. */
+async function put(step: string, patch: object): Promise<void> {
+  await withKubeadm(
+    `cat >${rootfs}/patches/etcd.yaml; kubeadm init phase etcd local`,
+    JSON.stringify({ ...patch, metadata: { namespace, labels: { step } } }),
+  );
+  const manifest = parse(await onNode(`cat ${rootfs}/etc/kubernetes/manifests/etcd.yaml`));
+  for (const { hostPath } of manifest.spec.volumes) hostPath.path = rootfs + hostPath.path;
+  await onNode(`cat >${rootfs}/next; mv ${rootfs}/next ${manifestFile}`, JSON.stringify(manifest));
+  const isMirrored = async (): Promise<boolean> =>
+    (await inNamespace("get", "pods", `-l=step=${step}`, "-o=name")) !== "";
+  await until(`the pod of step ${step}`, isMirrored, 180, 500);
 }
 
 const inNamespace = (...args: string[]): Promise<string> => kubectl(["-n", namespace, ...args]);
 
-const tls = [`--cacert=${pki}/ca.crt`, `--cert=${pki}/peer.crt`, `--key=${pki}/peer.key`];
-const etcdctl = (pod: string, ...args: string[]): Promise<string> =>
-  inNamespace("exec", pod, "--", "etcdctl", `--endpoints=${url(address, 2379)}`, ...tls, ...args);
+const access = [
+  `--endpoints=https://${address.includes(":") ? `[${address}]` : address}:2379`,
+  `--cacert=${pki}/ca.crt`,
+  `--cert=${pki}/healthcheck-client.crt`,
+  `--key=${pki}/healthcheck-client.key`,
+  ...["--dial-timeout=1m", "--command-timeout=1m"],
+];
+const etcdctl = (...args: string[]): Promise<string> =>
+  inNamespace("exec", pod, "--", "etcdctl", ...access, ...args);
 
-async function ready(pod: string): Promise<void> {
-  // All pods have the same ports, so the last one could answer this one's probes.
-  await logs(pod, /ready to serve client requests/);
+const contents = async (): Promise<unknown> => [
+  JSON.parse(await etcdctl("get", "", "--prefix", "--write-out=json")).kvs,
+  await etcdctl("member", "list"),
+];
+
+const readPki = (file: string): Promise<string> => onNode(`cat ${rootfs}${pki}/${file}`);
+
+async function servedSerial(port: number): Promise<string | undefined> {
+  const [ca, cert, key] = await Promise.all(["ca.crt", "peer.crt", "peer.key"].map(readPki));
+  const socket = connect({ host: address, port, ca, cert, key });
+  try {
+    await once(socket, "secureConnect");
+    return socket.getPeerX509Certificate()?.serialNumber;
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function ready(): Promise<void> {
   const isReady = async (): Promise<boolean | undefined> => {
     const { status }: Pod = JSON.parse(await inNamespace("get", "pod", pod, "-o=json"));
     return status?.containerStatuses?.[0]?.ready;
@@ -122,80 +100,108 @@ async function ready(pod: string): Promise<void> {
   await until(`${pod} to be ready`, isReady, 180, 500);
 }
 
-async function logs(pod: string, text: RegExp): Promise<void> {
+async function logs(text: RegExp): Promise<void> {
   const isLogged = async (): Promise<boolean> => text.test(await inNamespace("logs", pod));
   await until(`${pod} to log ${text}`, isLogged, 180, 500);
 }
+
+let etcdImage = "";
 
 before(async () => {
   await createNamespace(namespace);
   const likeKubeSystem = "pod-security.kubernetes.io/enforce=privileged";
   await kubectl(["label", "namespace", namespace, "--overwrite", likeKubeSystem]);
-  await onNode(`mkdir -m 700 /var/lib/etcd; mkdir ${hostPki}`);
-  const ca = authority("etcd-ca");
-  const { cert, key } = leaf(ca, { hosts: ["127.0.0.1", address] });
-  const files = { "ca.crt": ca.cert, "server.crt": cert, "peer.crt": cert };
-  for (const [name, text] of Object.entries({ ...files, "server.key": key, "peer.key": key })) {
-    await onNode(`umask ${name.endsWith(".key") ? "077" : "022"}; cat >${hostPki}/${name}`, text);
-  }
+  const built = await execute(["bash", "e2e/cluster/images.sh", "etcd", "etcd36"]);
+  const [tarball = "", reference = ""] = built.split("\n");
+  await loadImage(tarball);
+  etcdImage = reference;
+
+  // Without a version, kubeadm would ask the internet for the newest.
+  const kubernetesVersion = (await execute([`${tools}/kubeadm`, "version", "-o=short"])).trim();
+  const config = [
+    { kind: "ClusterConfiguration", kubernetesVersion },
+    {
+      kind: "InitConfiguration",
+      localAPIEndpoint: { advertiseAddress: address },
+      nodeRegistration: { name: node, criSocket: "unix:///run/containerd/containerd.sock" },
+      patches: { directory: "/patches" },
+    },
+  ].map((it) => JSON.stringify({ apiVersion: "kubeadm.k8s.io/v1beta4", ...it }));
+  await withKubeadm(
+    `mkdir -p ${rootfs}/patches; cat >${rootfs}/config.yaml
+    for name in ca server peer healthcheck-client; do kubeadm init phase certs etcd-$name; done`,
+    config.join("\n---\n"),
+  );
 });
 after(async () => {
   await onNode(`rm -f ${manifestFile}`);
   await deleteNamespace(namespace);
-  await onNode(`rm -rf /var/lib/etcd ${hostPki}`);
+  await onNode(`rm -rf ${rootfs}`);
 });
 
 test("as the image's own user, the member says that it cannot use root's folder", async () => {
-  const pod = await put("own-user", { flags: for35, probes: byHealth });
-  await logs(pod, /cannot access data directory.*permission denied/);
+  await put("own-user", { spec: { containers: recipe().spec.containers } });
+  await logs(/cannot access data directory.*permission denied/);
 });
 
-test("as root, it runs with each of kubeadm's manifests, and keeps its data", async () => {
-  const manifests = {
-    "etcd35-health": { flags: for35, probes: byHealth },
-    etcd35: { flags: for35, probes: byChecks },
-    etcd36: { flags: for36, probes: byChecks },
-  };
-  let pod = "";
-  for (const [name, kubeadm] of Object.entries(manifests)) {
-    pod = await put(name, kubeadm, 0);
-    await ready(pod);
-    const liveness = `fetch("http://127.0.0.1:2381${kubeadm.probes.livenessProbe}")`;
-    const script = `${liveness}.then((it) => console.log(process.getuid(), it.status))`;
-    assert.equal((await inNamespace("exec", pod, "--", "node", "-e", script)).trim(), "0 200");
-    await etcdctl(pod, "put", name, "v");
+test("with the variable, it converts a folder that etcd has used", async () => {
+  await put("real", recipe({ image: etcdImage }));
+  await ready();
+  await etcdctl("put", "written-by", "etcd");
+  const expected = await contents();
+
+  await put("refused", recipe({ env: [] }));
+  await logs(/or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
+  await put("converted", recipe());
+  await ready();
+  assert.deepEqual(await contents(), expected);
+  await etcdctl("put", "written-by", "quoin");
+});
+
+test("the recipe renews all three certificates, and the member needs no restart", async () => {
+  const container = (): Promise<string> =>
+    inNamespace("get", "pod", pod, "-o=jsonpath={.status.containerStatuses[0].containerID}");
+  const serials = async (): Promise<string[]> =>
+    (await Promise.all(["server.crt", "peer.crt", "healthcheck-client.crt"].map(readPki))).map(
+      (pem) => new X509Certificate(pem).serialNumber,
+    );
+  const [old, running] = [await serials(), await container()];
+  await withKubeadm(page.commands("kubeadm"));
+  const renewed = await serials();
+  assert.equal(new Set([...old, ...renewed]).size, 6);
+  for (const [i, port] of [2379, 2380].entries()) {
+    const isRenewed = async (): Promise<boolean> => (await servedSerial(port)) === renewed[i];
+    await until(`port ${port} to have the new certificate`, isRenewed, 180, 500);
   }
-  const keys = await etcdctl(pod, "get", "etcd", "--prefix", "--keys-only");
-  assert.deepEqual(keys.trim().split(/\s+/), Object.keys(manifests).sort());
+  await etcdctl("put", "renewed", "yes");
+  assert.equal(await container(), running);
 });
 
-test("with the variable, it converts a folder that etcd has used, and etcd then fails", async () => {
-  const built = await execute(["bash", "e2e/cluster/images.sh", "etcd", "etcd36"]);
-  const [tarball = "", etcdImage] = built.split("\n");
-  await loadImage(tarball);
-  // The last test's member may still be stopping, so these pods have another folder.
-  const flags = [...for36, "--data-dir=/var/lib/etcd/used"];
-  const swap = (name: string, changes: object): Promise<string> =>
-    put(name, { flags, probes: byChecks, changes }, 0);
-  const read = async (pod: string): Promise<unknown> => [
-    JSON.parse(await etcdctl(pod, "get", "", "--prefix", "--write-out=json")).kvs,
-    await etcdctl(pod, "member", "list"),
-  ];
+test("etcd fails on the converted folder, and does not harm it", async () => {
+  await put("rolled-back", recipe({ image: etcdImage }));
+  await logs(/snap\/db: is a directory/);
+  await put("again", recipe());
+  await ready();
+  assert.equal(await etcdctl("get", "written-by"), "written-by\nquoin\n");
+});
 
-  const real = await swap("real", { image: etcdImage });
-  await ready(real);
-  await etcdctl(real, "put", "written-by", "etcd");
-  const expected = await read(real);
-
-  await logs(await swap("refused", {}), /or ETCD_QUOIN_CONVERT_DATA_DIR=true/);
-  const env = [{ name: "ETCD_QUOIN_CONVERT_DATA_DIR", value: "true" }];
-  const converted = await swap("converted", { env });
-  await ready(converted);
-  assert.deepEqual(await read(converted), expected);
-  await etcdctl(converted, "put", "written-by", "quoin");
-
-  await logs(await swap("rolled-back", { image: etcdImage, env }), /snap\/db: is a directory/);
-  const again = await swap("again", { env });
-  await ready(again);
-  assert.equal(await etcdctl(again, "get", "written-by"), "written-by\nquoin\n");
+test("it starts on an empty folder, also with the flags and probes of kubeadm for etcd 3.5", async () => {
+  const { spec } = parse(await onNode(`cat ${manifestFile}`));
+  const command = spec.containers[0].command.map((flag: string) =>
+    flag
+      .replace("feature-gates=InitialCorruptCheck", "experimental-initial-corrupt-check")
+      .replace("watch-progress", "experimental-$&")
+      .replace(/--data-dir=.*/, "$&/empty"),
+  );
+  const startupProbe = { httpGet: { path: "/health?serializable=false" } };
+  await put("older", recipe({ command, startupProbe }));
+  await ready();
+  assert.equal(await etcdctl("get", "written-by"), "");
+  // The kubelet would take over a minute to act on a failing liveness probe.
+  const { path } = spec.containers[0].livenessProbe.httpGet;
+  const base = command.join(" ").match(/--listen-metrics-urls=(\S+)/)[1];
+  for (const liveness of [path, "/health?exclude=NOSPACE&serializable=true"]) {
+    const script = `fetch("${base}${liveness}").then((it) => console.log(it.status))`;
+    assert.equal(await inNamespace("exec", pod, "--", "node", "-e", script), "200\n");
+  }
 });

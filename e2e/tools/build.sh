@@ -5,6 +5,7 @@
 #   etcd        etcd, etcdctl, etcdutl
 #   k8s         kube-apiserver, kube-controller-manager, kube-scheduler, kubelet, kube-proxy, kubectl
 #   k8s-oldest  kube-apiserver of the oldest Kubernetes that is supported
+#   kubeadm     kubeadm, from the same modules as k8s, so that Go compiles little again
 #   coredns     coredns
 #   helm        helm
 #   flux-apply  flux-apply, which applies a folder as Flux does
@@ -40,7 +41,7 @@ report_progress() {
 
 linker_flags() {
   local flags="-s -w"
-  if [[ $1 = k8s* ]]; then
+  if [[ $1 = k8s* || $1 = kubeadm ]]; then
     # Without these every program calls itself v0.0.0-master+$Format:%H$, which charts refuse.
     local version package
     version=$(awk '$1 == "k8s.io/kubernetes" { print $2 }' go.mod)

@@ -43,7 +43,7 @@ export async function runE2eFiles(files: string[], run: Run): Promise<void> {
   try {
     Object.assign(
       process.env,
-      await startCluster(run.size === "all" ? ["registry", "flux-apply"] : []),
+      await startCluster(run.size === "all" ? ["registry", "flux-apply", "kubeadm"] : []),
     );
     for (const { round, jobs } of plan) {
       process.env["E2E_SIDE_BY_SIDE"] = String(round?.hasOwnOperator ?? false);
