@@ -12,7 +12,7 @@ import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type Row, rows } from "./matrix.ts";
 import { exitOnSignals, machine, temporaryFolder } from "./processes.ts";
-import { type Measurement, rateText, times } from "./report.ts";
+import { type Measurement, median, rateText, times } from "./report.ts";
 import { measureWindow } from "./window.ts";
 
 const { values } = parseArgs({
@@ -52,8 +52,6 @@ async function setQuotas(cluster: Cluster): Promise<Cluster> {
   }
   return cluster;
 }
-
-const median = (all: readonly number[]): number => all.toSorted((a, b) => a - b)[all.length >> 1]!;
 
 exitOnSignals();
 const folder = toolFolder("bench");

@@ -214,3 +214,6 @@ export function headline(about: About): string {
     `load generator and servers on the same CPUs, load average before ${about.loadBefore.toFixed(1)}`
   );
 }
+
+export const median = (all: readonly number[]): number =>
+  all.toSorted((a, b) => a - b)[all.length >> 1]!;

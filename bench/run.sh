@@ -6,6 +6,7 @@
 #   run.sh tls [FLAGS]      only the rates with TLS
 #   run.sh threads [FLAGS]  rates without and with client threads (bench/threads.ts)
 #   run.sh costs [FLAGS]    rates with 1000 quotas, and beside earlier commits (bench/costs.ts)
+#   run.sh old-age [FLAGS]  rates of an old cluster beside a young one (bench/old-age.ts)
 #   run.sh backup [FLAGS]   snapshots and restores, beside etcd (bench/backup.ts)
 #   run.sh jobs [FLAGS]     memory of encrypted backup Jobs, for each kind of storage (bench/jobs.ts)
 #   run.sh archive [FLAGS]  what continuous backup costs, and the rate of a replay (bench/archive.ts)
@@ -27,6 +28,6 @@ node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
 case "${1:-}" in sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
-case "${1:-}" in costs | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
+case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi
