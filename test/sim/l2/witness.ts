@@ -124,7 +124,9 @@ export class Witness {
 
   /** Checks a member's revision at an applied index. */
   reached(who: string, index: number, revision: number): void {
-    const expected = this.#entryUpTo(index)?.revision ?? this.model.firstRevision;
+    // A member that joins an old cluster is empty until its snapshot arrives.
+    const first = index === 0 ? 1 : this.model.firstRevision;
+    const expected = this.#entryUpTo(index)?.revision ?? first;
     if (revision !== expected) {
       fail(`${who} is at revision ${revision} with ${index} applied, expected ${expected}`);
     }
