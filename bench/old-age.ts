@@ -1,6 +1,6 @@
 // Compares an old cluster with a young one. V8 keeps integers from 2^31 on as floating-point numbers.
 //
-//   npm run bench -- old-age [--seconds N] [--starts N]
+//   npm run bench -- old-age [--seconds N] [--starts N] [--alone]
 
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -14,7 +14,11 @@ import { type Measurement, median } from "./report.ts";
 import { type Load, measureWindow } from "./window.ts";
 
 const { values } = parseArgs({
-  options: { seconds: { type: "string", default: "2" }, starts: { type: "string", default: "5" } },
+  options: {
+    seconds: { type: "string", default: "2" },
+    starts: { type: "string", default: "5" },
+    alone: { type: "boolean" },
+  },
 });
 const [seconds, starts] = [Number(values.seconds), Number(values.starts)];
 if (!(seconds > 0)) refuse(`--seconds must be above 0; it is ${values.seconds}`);
@@ -28,7 +32,7 @@ interface Pair {
 }
 
 async function start(isOld: boolean, stack: AsyncDisposableStack): Promise<Cluster> {
-  const cluster = await createCluster(shipped, 3, "tls", stack);
+  const cluster = await createCluster(shipped, values.alone ? 1 : 3, "tls", stack);
   const { members } = cluster;
   if (isOld) await makeOld(members, { revision: 2 ** 32, index: 2 ** 32, term: 1000 });
   // The young members pay for the replaced clock too.
@@ -45,6 +49,7 @@ async function measure(load: Load, isOldFirst: boolean): Promise<Pair[]> {
     const first = await measureWindow(load, clusters[0], row);
     const second = await measureWindow(load, clusters[1], row);
     const [old, young] = isOldFirst ? [first, second] : [second, first];
+    console.error(`${row.name}: ${cpuOf(young).toFixed(1)} us young, ${cpuOf(old).toFixed(1)} old`);
     pairs.push({ workload: row.name, young, old });
   }
   return pairs;
