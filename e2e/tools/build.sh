@@ -17,6 +17,7 @@
 #   versitygw   versitygw, an S3 server on a folder
 #   fake-gcs-server  fake-gcs-server, an emulator of Google Cloud Storage
 #   azurite     node_modules/azurite, an emulator of Azure Blob Storage (from npm, without Go)
+#   patroni     Patroni and PostgreSQL (from Debian and PyPI, without Go)
 #   registry    registry, the OCI registry of the distribution project
 #   containerd  containerd, containerd-shim-runc-v2, ctr (only where the distribution has none)
 #   etcd-suite  common/common.test, etcd's tests for any etcd and etcdctl, and their fixtures
@@ -93,6 +94,10 @@ compile() {
     compile_tests "$out"
     return
   fi
+  if [ -f install.sh ]; then
+    bash install.sh "$out" >&2
+    return
+  fi
   if [ -f package.json ]; then
     cp package.json package-lock.json "$out/" &&
       npm ci --prefix "$out" --ignore-scripts --no-audit --no-fund >&2
@@ -110,7 +115,8 @@ compile() {
 
 build() {
   local name=$1 key folder started=$SECONDS
-  [ -f "$here/$name/go.mod" ] || [ -f "$here/$name/package.json" ] || { say "no such tool: $name"; return 2; }
+  [ -f "$here/$name/go.mod" ] || [ -f "$here/$name/package.json" ] || [ -f "$here/$name/install.sh" ] ||
+    { say "no such tool: $name"; return 2; }
   cd "$here/$name"
   key=$(find . -type f | LC_ALL=C sort | xargs sha256sum | sha256sum | cut -c1-16)
   folder=$cache/$name-$key

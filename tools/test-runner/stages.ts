@@ -156,7 +156,7 @@ export const stages: readonly Stage[] = [
       quick: { tools: ["etcd", "porcupine"] },
       all: {
         tools: ["etcd34", "etcd35-early", "etcd35", "etcd36"],
-        packages: ["libfaketime", "age", "zstd"],
+        packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl"],
       },
     },
     { runsWithoutGo: true },
