@@ -174,6 +174,9 @@ test(
       text.match(/\b(quoin|etcd|grpc_server)_\w+(?=[{[) ]|$)/g) ?? [];
     const metrics = new Set(rules.flatMap(({ query }) => names(query)));
     metrics.delete("quoin_dev_cluster");
+    // quoin_cluster_problem has a series only while some cluster has a problem.
+    const bootstrap = { restore: { source: { backupRef: { name: "missing" } } } };
+    await new TestCluster(namespace, "troubled").apply({ replicas: 1, storage, bootstrap });
     await untilData([...metrics].filter((name) => !absent.includes(name)));
     // etcd's rules count a cluster's members like this.
     await untilData(['count without (instance, pod) (up{job=~".*etcd.*"}) == 3']);
