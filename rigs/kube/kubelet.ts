@@ -157,6 +157,8 @@ export class FakeEtcd implements EtcdAdmin {
       revision: 7,
       dbSizeBytes: this.dbSizeBytes.get(token) ?? 4096,
       alarms: [],
+      // Tests also give this object to operators before 0.11, which read the alarms from texts.
+      ...{ errors: [] },
       ...(this.records.get(token)?.phase === "Closed" && { closed: true }),
       clientPort: { plainClients: [], authEnabled: false },
     };
