@@ -123,6 +123,27 @@ test("plan() retires an authority also where certificates live shorter than its 
   }
 });
 
+test("plan() trusts the old authority while pods may still present its short-lived certificates", () => {
+  const kubeletSteps = 4;
+  for (const certificateDuration of ["10m", "15m", "1h"]) {
+    const modes = { client: { mode: "Operator" }, peer: { mode: "Disabled" } } as const;
+    const world = new World("a", { ...bare, tls: { ...modes, certificateDuration } });
+    run(world, [], 100);
+    world.secrets.delete("a-ca");
+    const moments: Moment[] = [];
+    do {
+      assert.ok(moments.length < 150, `${certificateDuration}: the old authority stays`);
+      world.nowMs += minuteMs / 2;
+      while (reconcile(world).plan.step !== undefined);
+      const now = { atMs: world.nowMs, secrets: leaves.flatMap((n) => world.secrets.get(n) ?? []) };
+      const then = moments.at(-kubeletSteps) ?? now;
+      assertTrust(0, then, now);
+      assertTrust(0, now, then);
+      moments.push(now);
+    } while (textOf(world.secrets.get("a-server"), "ca.crt").match(/BEGIN/g)?.length !== 1);
+  }
+});
+
 const bare = { replicas: 1, storage: { size: "1Gi" } } as const;
 
 test("plan() chooses TLS for a cluster whose spec says nothing, before anything is made", () => {

@@ -159,10 +159,11 @@ function authority(f: Facts, side: TlsSide): Plan | undefined {
     if (!isDue(f, live)) return undefined;
     return make(live.trusted, `creating the next authority for ${side}s in Secret ${secret}`);
   }
-  const { fingerprint } = live.certificate;
+  const { fingerprint, notBeforeMs: createdMs } = live.certificate;
   const hasSettled = ({ notBeforeMs, notAfterMs }: { notBeforeMs: number; notAfterMs: number }) =>
-    // Short-lived certificates may never all be `settleMs` old at the same time.
-    nowMs(f) - notBeforeMs >= Math.min(settleMs, (notAfterMs - notBeforeMs) / 4);
+    nowMs(f) - notBeforeMs >= settleMs ||
+    // Short-lived certificates never get that old. But all that the old CA has signed have expired by now.
+    nowMs(f) - createdMs >= notAfterMs - notBeforeMs;
   const isDone = own.every(
     (s) => s?.certificate !== undefined && s.issuer === fingerprint && hasSettled(s.certificate),
   );
