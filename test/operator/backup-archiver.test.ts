@@ -167,6 +167,14 @@ test("the pod is replaced when the members, the cluster's identity or TLS change
   }
 });
 
+test("a renewed certificate keeps the pod, which may be taking a base", () => {
+  const base = cluster();
+  const tls = { client: "Operator", peer: "Operator" } as const;
+  const secure = order({}, { ...base, status: { ...base.status, tls } });
+  assert.match(JSON.stringify(buildArchiver(secure)), /"secretName":"\w+-operator"/);
+  assert.deepEqual(archiverSecrets(secure), archiverSecrets(order({}, base)));
+});
+
 test("a changed Secret replaces the pod, and a missing one does not", () => {
   const destination = { s3: { bucket: "b", credentialsSecretRef: { name: "s3" } } };
   const base = cluster();

@@ -1,5 +1,5 @@
 /** Builds the Deployment of spec.continuous. Pure. See ../DESIGN.md#archiver. */
-import { digestOf, inNamespace, labelComponent } from "../../cluster/objects/index.ts";
+import { clientFiles, digestOf, inNamespace, labelComponent } from "../../cluster/objects/index.ts";
 import {
   controllerRef,
   type Deployment,
@@ -156,10 +156,11 @@ function besideJobs(cluster: EtcdCluster): V1Affinity {
 /** The Secrets that the archiver reads only at its start: in variables, and as files. */
 export function archiverSecrets(order: ArchiverOrder): string[] {
   const { containers, volumes = [] } = archiverPod(order).spec;
+  const reloaded = clientFiles(order.cluster).volumes.map((it) => it.name);
   const names = [
     ...containers.flatMap(({ env = [] }) => env.map((it) => it.valueFrom?.secretKeyRef?.name)),
     ...containers.flatMap(({ envFrom = [] }) => envFrom.map((it) => it.secretRef?.name)),
-    ...volumes.map((it) => it.secret?.secretName),
+    ...volumes.filter((it) => !reloaded.includes(it.name)).map((it) => it.secret?.secretName),
   ];
   return [...new Set(names.filter((name) => name !== undefined))].sort();
 }
