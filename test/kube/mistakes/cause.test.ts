@@ -85,7 +85,7 @@ test("an OOM kill, an eviction and a volume that is not bound are found", { skip
   const trouble = async (minutes: number) =>
     (await findPodTrouble(objects, Date.now() + minutes * 60_000, { api }))?.message ?? "none";
   await warn(pod, "Evicted", "low on memory");
-  assert.match(await trouble(0), /evicted.*low on memory/);
+  assert.match(await trouble(1), /evicted.*low on memory/);
   assert.equal(await trouble(11), "none");
   await warn(volumes[0], "ProvisioningFailed", "no such class");
   assert.match(await trouble(1), /not bound.*no such class/);

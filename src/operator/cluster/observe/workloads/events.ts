@@ -1,5 +1,6 @@
 /**
  * Reads why a pod is missing or waiting from Events. The result changes nothing but a memory request.
+ * The API server has no cache of Events, so each read decodes all of the namespace's. Read them rarely.
  */
 
 import { type KubeApi, KubeError } from "../../../runtime/index.ts";
@@ -23,6 +24,8 @@ import type { PodTrouble } from "../types.ts";
 import type { Objects } from "./incarnations.ts";
 
 export const noteMax = 500;
+/** A new StatefulSet or Job may take this long for its pod before its Events are read. */
+const startMs = 6000;
 /** A claim may wait this long for its provisioner before its Events are read. */
 const bindingMs = 20_000;
 /** For this long after an eviction, it is reported as the reason why the member is not ready. */
@@ -49,17 +52,29 @@ export async function findPodTrouble(
   nowMs: number,
   c: EventSource,
 ): Promise<PodTrouble | undefined> {
-  for (const owner of [...sets.filter((s) => s.spec?.replicas !== 0), ...jobs.filter(isOpen)]) {
+  const isLate = ({ metadata }: KubeObject): boolean =>
+    !(Math.abs(nowMs - Date.parse(metadata.creationTimestamp ?? "")) < startMs);
+  const owners = [...sets.filter((s) => s.spec?.replicas !== 0), ...jobs.filter(isOpen)];
+  for (const owner of owners.filter(isLate)) {
     const refusal = await podRefusal(owner, pods, c);
     const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}${adviceFor(owner)}`;
     if (refusal !== undefined) return { reason: "PodRefused", message };
   }
-  const isWaiting = pods.some((pod) => pod.status?.phase === "Pending");
+  const awaited = volumes.filter((volume) => pods.some((pod) => mayWaitFor(pod, volume)));
   const found = await Promise.all([
-    ...(isWaiting ? volumes : []).map((volume) => unbound(volume, nowMs, c)),
-    ...sets.map((set) => evicted(set, pods, nowMs, c)),
+    ...awaited.map((volume) => unbound(volume, nowMs, c)),
+    ...sets.filter(isLate).map((set) => evicted(set, pods, nowMs, c)),
   ]);
   return found.find((trouble) => trouble !== undefined);
+}
+
+/** False if the scheduler finds no node for another reason. The pod's own condition then has the cause. */
+function mayWaitFor({ status }: Pod, { metadata }: Volume): boolean {
+  if (status?.phase !== "Pending") return false;
+  // The scheduler leaves its last refusal in the condition while it waits for a provisioner.
+  if (metadata.annotations?.["volume.kubernetes.io/selected-node"] !== undefined) return true;
+  const refusal = status.conditions?.find((it) => it.reason === "Unschedulable")?.message;
+  return refusal === undefined || /volume/i.test(refusal);
 }
 
 /** spec.resources would change the members too. */
