@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { get } from "node:https";
 import { type TestContext, test } from "node:test";
-import { connect } from "node:tls";
 import { NotYet } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
 import type { Pod } from "../src/operator/types/index.ts";
@@ -20,6 +19,7 @@ import {
   condition,
   kubectl,
   on,
+  presented,
   Restores,
   secondsSince,
   secretField,
@@ -318,19 +318,4 @@ async function shows(pod: Pod, port: number, secret: string): Promise<void> {
     },
     180,
   );
-}
-
-/**
- * Fingerprint of the server's certificate. The handshake may then fail without a client
- * certificate.
- */
-function presented(host: string, port: number, servername: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, servername, rejectUnauthorized: false }, () => {
-      const text = socket.getPeerX509Certificate()?.fingerprint256 ?? "";
-      resolve(text.replaceAll(":", "").toLowerCase());
-      socket.destroy();
-    });
-    socket.on("error", reject);
-  });
 }

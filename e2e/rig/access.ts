@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
 import { socketHost, urlHost } from "../../rigs/url-host.ts";
 import type { ClientOptions } from "../../src/client/index.ts";
 import { type EtcdCluster, resources, type Secret } from "../../src/operator/types/index.ts";
@@ -29,6 +30,21 @@ export async function secretField(
   return Buffer.from(data?.[field] ?? "", "base64").toString("utf8");
 }
 
+/** Reads the Secret once, because a renewal between two reads would pair a certificate with the wrong key. */
+export async function credentialsIn(
+  namespace: string,
+  secret: string,
+): Promise<Record<"ca" | "cert" | "key" | "password", Buffer>> {
+  const { data } = await api.get<Secret>(resources.secrets, namespace, secret);
+  const field = (name: string): Buffer => Buffer.from(data?.[name] ?? "", "base64");
+  return {
+    ca: field("ca.crt"),
+    cert: field("tls.crt"),
+    key: field("tls.key"),
+    password: field("password"),
+  };
+}
+
 /** `address` is the IP of a Service or pod. The certificate is verified against `serverName`. */
 export async function accessTo(
   cluster: EtcdCluster,
@@ -38,9 +54,7 @@ export async function accessTo(
   const requestTimeoutMs = answerMs;
   if (!hasTls(cluster)) return { endpoints: [`http://${urlHost(address)}:2379`], requestTimeoutMs };
   const { name, namespace = "" } = cluster.metadata;
-  const field = async (key: string): Promise<Buffer> =>
-    Buffer.from(await secretField(namespace, `${name}-client`, key));
-  const [ca, cert, key] = [await field("ca.crt"), await field("tls.crt"), await field("tls.key")];
+  const { ca, cert, key } = await credentialsIn(namespace, `${name}-client`);
   const tls = { ca, cert, key, serverName };
   return { endpoints: [`https://${urlHost(address)}:2379`], tls, requestTimeoutMs };
 }
@@ -70,6 +84,21 @@ export async function etcdctl(access: Access, args: readonly string[]): Promise<
   } finally {
     await rm(folder, { recursive: true });
   }
+}
+
+/**
+ * Fingerprint of the server's certificate. The handshake may then fail without a client
+ * certificate.
+ */
+export function presented(host: string, port: number, servername: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const socket = connectTls({ host, port, servername, rejectUnauthorized: false }, () => {
+      const text = socket.getPeerX509Certificate()?.fingerprint256 ?? "";
+      resolve(text.replaceAll(":", "").toLowerCase());
+      socket.destroy();
+    });
+    socket.on("error", reject);
+  });
 }
 
 /** A port on loopback that leads to port 2379 of an address. */

@@ -2,7 +2,7 @@
 
 export { root } from "../../rigs/checkout.ts";
 export { until } from "../../rigs/until.ts";
-export { type Access, secretField } from "./access.ts";
+export { type Access, credentialsIn, presented, secretField } from "./access.ts";
 export { Backups } from "./backups.ts";
 export {
   condition,
