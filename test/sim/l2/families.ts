@@ -181,7 +181,7 @@ export const families = {
   },
   old: {
     adds: "the revision, the log index, the term and the clocks cross 2^31 or 2^32",
-    seeds: ["old/6", "old/copies/2", "old/archive/tokens/3"],
+    seeds: ["old/6", "old/10", "old/copies/2", "old/archive/tokens/3"],
     troubles: crossings,
   },
 } as const satisfies Record<string, Family>;
