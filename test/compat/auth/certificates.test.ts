@@ -18,7 +18,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const ca = authority("ca");
 const caFile = writeText(folder, "ca.crt", ca.cert);
-const server = writePair(folder, "server", leaf(ca, { commonName: "" }));
+const server = writePair(folder, "server", leaf(ca, { commonName: "root" }));
 
 function certificateOf(commonName: string) {
   const { cert, key } = leaf(ca, { commonName, usages: ["client"] });
@@ -38,7 +38,7 @@ async function start(program: Program): Promise<Member> {
   const member = new Member({
     program,
     name: program.name,
-    folder,
+    folder: mkdtempSync(join(folder, "member-")),
     clientPort,
     peerPort,
     initialCluster: `${program.name}=https://127.0.0.1:${peerPort}`,
@@ -72,12 +72,18 @@ const outcome = async (attempt: Promise<unknown>): Promise<string> =>
     },
   );
 
+const range = "/v3/kv/range";
+const paths = [range, "/v3/cluster/member/list"];
+
 /** The JSON gateway's response to a client with this certificate. */
-function throughGateway(member: Member, name: string, body: object): Promise<string> {
+function throughGateway(
+  member: Member,
+  name: string,
+  path: string,
+  headers: Record<string, string>,
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    const url = new URL("/v3/kv/range", member.endpoint);
-    // Without this header etcd takes the CN of its gateway's own certificate as the user.
-    const headers = { Accept: "application/json" };
+    const url = new URL(path, member.endpoint);
     const options = { ...people[name], method: "POST", agent: false, headers };
     const asked = request(url, options, (response) => {
       const pieces: Buffer[] = [];
@@ -91,7 +97,7 @@ function throughGateway(member: Member, name: string, body: object): Promise<str
       });
     });
     asked.on("error", reject);
-    asked.end(JSON.stringify(body));
+    asked.end(JSON.stringify(path === range ? { key: "YQ==" } : {}));
   });
 }
 
@@ -125,7 +131,8 @@ async function answers(program: Program): Promise<Record<string, string>> {
       await as(member, { tls, user: { name: "u", password: "x" } }, async (c) => {
         said[`${name} as u puts`] = await outcome(c.kv.put("a", "x"));
       });
-      said[`${name} through the gateway`] = await throughGateway(member, name, { key: "YQ==" });
+      for (const path of paths)
+        said[`${name} posts ${path}`] = await throughGateway(member, name, path, { Accept: "*/*" });
     }
   } catch (error) {
     console.error(member.logTail(15));
@@ -142,4 +149,20 @@ test("the CN of a client's certificate is its user, but not through the gateway"
   const [theirs, ours] = await Promise.all([answers(real!), answers(quoin)]);
   assert.deepEqual(ours, theirs);
   assert.equal(ours["u puts"], "ok");
+});
+
+test("without an Accept header, only etcd's gateway lends the member's CN to a client", {
+  skip,
+}, async () => {
+  for (const [program, expected] of [
+    [real!, /^200 /],
+    [quoin, /^400 .*user name is empty/],
+  ] as const) {
+    await using member = await start(program);
+    using client = member.client();
+    await client.auth.userAdd("root", "", { noPassword: true });
+    await client.auth.userGrantRole("root", "root");
+    await client.auth.enable();
+    for (const path of paths) assert.match(await throughGateway(member, "", path, {}), expected);
+  }
 });
