@@ -18,6 +18,8 @@ export interface PatroniOptions {
   readonly scope: string;
   readonly name: string;
   readonly etcd3: object;
+  /** Changes to the default time limits. */
+  readonly dcs: object;
 }
 
 export interface Patroni extends AsyncDisposable {
@@ -26,12 +28,6 @@ export interface Patroni extends AsyncDisposable {
   sql(statement: string): Promise<string>;
 }
 
-/**
- * Renewals are frequent, so that they meet every fault. The limits are three times the defaults, as the
- * members' are. An attempt gets a third of `retry_timeout`, and must end before the member's request
- * timeout, because Patroni 3.0 demotes at any error of a renewal.
- */
-const timing = { loop_wait: 2, retry_timeout: 30, ttl: 90 };
 const password = randomUUID();
 
 /**
@@ -44,7 +40,7 @@ const script = `exec >>log 2>&1
   cat`;
 
 export async function startPatroni(options: PatroniOptions): Promise<Patroni> {
-  const { tool, scope, etcd3 } = options;
+  const { tool, scope, etcd3, dcs } = options;
   const name = `${scope}-${options.name}`;
   const home = join(options.folder, name);
   mkdirSync(home, { mode: 0o700 });
@@ -55,7 +51,7 @@ export async function startPatroni(options: PatroniOptions): Promise<Patroni> {
   const settings = {
     ...{ scope, name, etcd3 },
     restapi: { listen: api, connect_address: api },
-    bootstrap: { dcs: timing, initdb: ["no-sync"] },
+    bootstrap: { dcs, initdb: ["no-sync"] },
     watchdog: { mode: "off" },
     postgresql: {
       ...{ listen: address, connect_address: address },

@@ -24,8 +24,6 @@ export interface Host extends Backend {
   readonly disk: LoopDisk;
 }
 
-const forBusyMachines = ["--heartbeat-interval=300", "--election-timeout=3000", "--bcrypt-cost=4"];
-
 const page = new Page("docs/integrations.md");
 const withPassword = "Patroni with a password";
 
@@ -62,12 +60,7 @@ export async function startStore(
       ...{ program: quoin, name: `m${index}`, folder, clientPort, peerPort },
       dataDir: join(await disk.up(), "data"),
       initialCluster: peerPorts.map((port, i) => `m${i}=https://127.0.0.1:${port}`).join(),
-      flags: [
-        ...flags,
-        tokenFlag,
-        ...forBusyMachines,
-        `--listen-metrics-urls=http://127.0.0.1:${metricsPort}`,
-      ],
+      flags: [...flags, tokenFlag, `--listen-metrics-urls=http://127.0.0.1:${metricsPort}`],
       tls: clientTls(ca, leaf(ca, { commonName: "root" })),
       env: { ETCD_QUOIN_CONVERT_DATA_DIR: "true" },
     });

@@ -33,21 +33,37 @@ async function start(host: Host): Promise<void> {
   await host.member.ready();
 }
 
-/** One database connects through a Service, and another knows each member. */
+/** By default Patroni renews every 10 s, and so misses most elections. Frequent renewals meet them. */
+const paces = { default: {}, frequent: { loop_wait: 2 } };
+
+/** At each pace, one database connects through a Service, and another knows each member. */
 async function setUp(stack: AsyncDisposableStack, { source, tokenFlag }: Subject) {
   const [tool] = (await buildTools(["patroni"])) as [string];
   const folder = stack.use(mkdtempDisposableSync(join(tmpdir(), "quoin-patroni-"))).path;
   chmodSync(folder, 0o711);
   const hosts = await startStore(stack, folder, real!, tokenFlag(folder));
   const routes = {
-    service: stack.use(await startService(hosts)).host,
-    members: hosts.map((host) => `127.0.0.1:${host.clientPort}`).join(),
+    service: { hosts: stack.use(await startService(hosts)).host },
+    members: {
+      hosts: hosts.map((host) => `127.0.0.1:${host.clientPort}`).join(),
+      // Debian's Patroni would list the members before it logs in.
+      use_proxies: source === "debian",
+    },
   };
   const databases = await Promise.all(
-    Object.entries(routes).map(([scope, addresses]) => {
-      const etcd3 = { ...recipe(folder), hosts: addresses };
-      return startDatabase(stack, { tool, source, folder, scope, etcd3 });
-    }),
+    Object.entries(routes).flatMap(([route, settings]) =>
+      Object.entries(paces).map(([pace, dcs]) => {
+        const etcd3 = { ...recipe(folder), ...settings };
+        return startDatabase(stack, {
+          tool,
+          source,
+          folder,
+          scope: `${route}-${pace}`,
+          etcd3,
+          dcs,
+        });
+      }),
+    ),
   );
   return { hosts, databases };
 }
@@ -58,10 +74,16 @@ export async function runTroubles(t: TestContext, subject: Subject): Promise<voi
   const members = hosts.map((host) => host.member);
   const check = (): Promise<unknown> => Promise.all(databases.map(assertNoFailover));
 
+  let isIntact = true;
+  const step = (name: string, run: () => Promise<void>): Promise<void> =>
+    t.test(name, { skip: !isIntact && "an earlier step failed" }, async () => {
+      isIntact = false;
+      await run();
+      isIntact = true;
+    });
   /** Each member has the trouble in turn, so it meets each Patroni wherever that is connected. */
   const atEachMember = (name: string, trouble: (host: Host) => Promise<void>): Promise<void> =>
-    t.test(name, async () => {
-      await check();
+    step(name, async () => {
       for (const host of hosts) {
         await trouble(host);
         await until(`${host.member.name} to be ready`, () => isReady(host));
@@ -101,8 +123,7 @@ export async function runTroubles(t: TestContext, subject: Subject): Promise<voi
     hang(host, hosts.find((other) => other !== host)!),
   );
 
-  await t.test("but not without a quorum, and the check notices that", async () => {
-    await check();
+  await step("but not without a quorum, and the check notices that", async () => {
     await members[0]!.lead(members);
     await Promise.all(members.slice(0, 2).map((member) => member.stop("SIGKILL")));
     for (const database of databases) {
