@@ -225,7 +225,7 @@ function withArchive(o: ObservedSchedule, ready: Readiness, parts: readonly Part
   // Unknown with a lag means that the archive is behind. Without one, it has not begun.
   const isFirstStart = status === "Unknown" && archiveStatus(o)?.lagSeconds === undefined;
   const isTrue = isFirstStart || reason === "Suspended" || reason === "HandedOver";
-  return { isTrue, reason, message: `${archiving.message}. ${ready.message}` };
+  return { isTrue, reason, message: `${archiving.message.replace(/\.$/, "")}. ${ready.message}` };
 }
 
 /** Only a note, because `kubectl edit` may have removed the field, and a backup without it beats none. */
