@@ -1,11 +1,11 @@
 // Measures everything that could grow.
 
 import { readdirSync, statSync } from "node:fs";
+import type { Sample } from "../../rigs/levels.ts";
 import { procFile } from "../../rigs/proc.ts";
 import { urlHost } from "../../rigs/url-host.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
 import { api, execute, leadingOperator, processOf, type TestS3 } from "../rig/index.ts";
-import type { Sample } from "./levels.ts";
 import { backups, bucket, cluster, schedule, standby } from "./site.ts";
 
 export interface Subject {

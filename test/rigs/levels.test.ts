@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { levelsOf } from "../../e2e/long-run/levels.ts";
+import { levelsOf } from "../../rigs/levels.ts";
 
 test("the long run tells a leak from a cache that fills and from a sawtooth", () => {
   const samples = Array.from({ length: 100 }, (_, minute) => ({
