@@ -1,11 +1,12 @@
 // The real SDK against a loopback server that answers as particular storages do.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { getEventListeners, once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
+import { until } from "../../rigs/until.ts";
 import { storeObject } from "../../src/backup/archive/write.ts";
 import { defaultTiming, type Timing } from "../../src/backup/storage/remote/retry.ts";
 import type { S3Options } from "../../src/backup/storage/s3/options.ts";
@@ -72,6 +73,15 @@ test("commit() completes an upload without the condition that Google Storage ref
   });
   await upload(google, 8 * 2 ** 20 + 1);
   assert.ok(isComplete);
+});
+
+test("the Job's signal retains no upload that has ended", async (t) => {
+  const destination = await bucket(t, () => undefined);
+  const listeners = (): number => getEventListeners(t.signal, "abort").length;
+  const before = listeners();
+  await upload(destination, 1);
+  await (await destination.create("k", { sizeBytes: 1 })).abort();
+  await until("the listeners to go", () => listeners() <= before, 5);
 });
 
 test("commit() fails when the write is not implemented without the condition either", async (t) => {

@@ -54,6 +54,7 @@ export class S3Upload implements ObjectWriter {
   readonly #stop = new AbortController();
   /** Aborts requests shortly after the session's signal, so that parts in flight can finish. */
   readonly #signal = this.#stop.signal;
+  readonly #stopSoon = (): void => void setTimeout(() => this.#stop.abort(), settleMs).unref();
 
   #filling: Buffer | undefined;
   #filled = 0;
@@ -73,9 +74,8 @@ export class S3Upload implements ObjectWriter {
     this.#key = key;
     this.#partBytes = partBytes ?? partBytesFor(sizeBytes);
     const { signal } = session;
-    const stop = () => setTimeout(() => this.#stop.abort(), settleMs).unref();
-    if (signal?.aborted) stop();
-    else signal?.addEventListener("abort", stop, { once: true });
+    if (signal?.aborted) this.#stopSoon();
+    else signal?.addEventListener("abort", this.#stopSoon, { once: true });
   }
 
   async write(chunk: Uint8Array): Promise<void> {
@@ -104,13 +104,13 @@ export class S3Upload implements ObjectWriter {
       this.#throwFailure();
       await this.#complete(this.#uploadId);
     });
-    this.#state = "committed";
+    this.#end("committed");
     await confirmProtection(this.#session, this.#key, this.#lock);
   }
 
   async abort(): Promise<void> {
     if (this.#state !== "open") return;
-    this.#state = "aborted";
+    this.#end("aborted");
     this.#filling = undefined;
     // A part that arrives after the abort would stay in the bucket.
     const settled = Promise.all(this.#inFlight);
@@ -121,6 +121,12 @@ export class S3Upload implements ObjectWriter {
     if (UploadId === undefined) return;
     // If this fails, a later run's sweep cleans up.
     await this.#takeBack(UploadId).catch(() => {});
+  }
+
+  /** The session's signal outlives the upload, and its listener would retain the parts' buffers. */
+  #end(state: "committed" | "aborted"): void {
+    this.#state = state;
+    this.#session.signal?.removeEventListener("abort", this.#stopSoon);
   }
 
   /**
