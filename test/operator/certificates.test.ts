@@ -144,6 +144,21 @@ test("plan() trusts the old authority while pods may still present its short-liv
   }
 });
 
+test("plan() keeps the old authority when a shorter duration has just replaced its certificates", () => {
+  const tls = { client: { mode: "Operator" }, peer: { mode: "Disabled" } } as const;
+  const world = new World("a", { ...bare, tls });
+  const settle = (): Moment => {
+    run(world, [], 100);
+    return { atMs: world.nowMs, secrets: leaves.flatMap((n) => world.secrets.get(n) ?? []) };
+  };
+  settle();
+  world.secrets.delete("a-ca");
+  const then = settle();
+  world.nowMs += 40 * minuteMs;
+  world.edit({ tls: { ...tls, certificateDuration: "30m" } });
+  assertTrust(0, then, settle());
+});
+
 const bare = { replicas: 1, storage: { size: "1Gi" } } as const;
 
 test("plan() chooses TLS for a cluster whose spec says nothing, before anything is made", () => {

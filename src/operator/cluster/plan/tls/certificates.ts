@@ -160,10 +160,13 @@ function authority(f: Facts, side: TlsSide): Plan | undefined {
     return make(live.trusted, `creating the next authority for ${side}s in Secret ${secret}`);
   }
   const { fingerprint, notBeforeMs: createdMs } = live.certificate;
-  const hasSettled = ({ notBeforeMs, notAfterMs }: { notBeforeMs: number; notAfterMs: number }) =>
-    nowMs(f) - notBeforeMs >= settleMs ||
-    // Short-lived certificates never get that old. But all that the old CA has signed have expired by now.
-    nowMs(f) - createdMs >= notAfterMs - notBeforeMs;
+  const hasSettled = ({ notBeforeMs, notAfterMs }: { notBeforeMs: number; notAfterMs: number }) => {
+    const [ageMs, validityMs] = [nowMs(f) - notBeforeMs, notAfterMs - notBeforeMs];
+    if (ageMs >= settleMs) return true;
+    // Short-lived certificates never get that old. After one validity, those of the old CA have expired.
+    // That is untrue if the duration was shortened meanwhile, so the new ones also need some age.
+    return nowMs(f) - createdMs >= validityMs && ageMs >= validityMs / 4;
+  };
   const isDone = own.every(
     (s) => s?.certificate !== undefined && s.issuer === fingerprint && hasSettled(s.certificate),
   );
