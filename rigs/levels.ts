@@ -1,10 +1,17 @@
 // Decides whether a measured quantity has stopped growing.
 
-/** By how much a quantity of each unit may rise, besides `risePart`. */
-const slack = { MiB: 4, KiB: 0.25, descriptors: 4, threads: 1, objects: 2, series: 0 };
-const risePart = 0.1;
+/** The highest level that may follow `before`, by unit. */
+const allowed = {
+  MiB: (before: number) => before * 1.1 + 4,
+  KiB: (before: number) => before + 0.25,
+  descriptors: (before: number) => before + 4,
+  threads: (before: number) => before + 1,
+  objects: (before: number) => before * 1.1 + 2,
+  // A member makes the series of an error code when it first occurs.
+  series: (before: number) => before * 1.02,
+};
 
-export type Quantity = `${string} ${keyof typeof slack}`;
+export type Quantity = `${string} ${keyof typeof allowed}`;
 export type Sample = Record<Quantity, number>;
 
 export interface Level {
@@ -25,8 +32,8 @@ export function levelsOf(samples: readonly Sample[]): Level[] {
     const values = samples.map((it) => it[name] ?? 0);
     const third = values.length / 3;
     const low = (i: number): number => Math.min(...values.slice(i * third, (i + 1) * third));
-    const unit = name.split(" ").at(-1) as keyof typeof slack;
-    const grows = low(2) > low(1) * (1 + risePart) + slack[unit];
+    const unit = name.split(" ").at(-1) as keyof typeof allowed;
+    const grows = !(low(2) <= allowed[unit](low(1)));
     return { name, lows: [0, 1, 2].map(low), peak: Math.max(...values), grows };
   });
 }

@@ -24,8 +24,8 @@ export async function checkRestore(
     clusterSpec: { replicas: 1, storage, auth },
   });
   const { status } = await restores.reaches(name, "Completed");
-  const { revision = 0, uncertain } = status?.reached ?? {};
-  const sureMs = (uncertain ? Date.parse(uncertain.from) : timeMs) - precisionMs;
+  const { revision = 0 } = status?.reached ?? {};
+  const sureMs = timeMs - precisionMs;
   const least = witness.ticks.findLast((it) => it.doneMs < sureMs)?.revision ?? Number.NaN;
   const later = witness.ticks.find((it) => it.sentMs > timeMs)?.revision ?? Number.NaN;
   assert.ok(
@@ -39,7 +39,7 @@ export async function checkRestore(
   const { kvs } = await client.kv.get("", { fromKey: true, revision: await firstRevision(client) });
   assertSame(new Map(kvs.map(entryOf)), witness.stateAt(revision));
   await copy.delete();
-  return `restored ${targetTime}: revision ${revision}, ${kvs.length} keys${uncertain ? ", uncertain" : ""}`;
+  return `restored ${targetTime}: revision ${revision}, ${kvs.length} keys`;
 }
 
 /** The restored state has this revision. Leases may have expired since. */

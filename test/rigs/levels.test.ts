@@ -7,7 +7,8 @@ test("the long run tells a leak from a cache that fills and from a sawtooth", ()
     "cache: MiB": 100 + 5 * Math.min(minute, 30),
     "sawtooth: MiB": 100 + 10 * (minute % 20),
     "leak below a sawtooth: MiB": 100 + 10 * (minute % 20) + minute,
-    "one for each leader: descriptors": 40 + Math.floor(minute / 3),
+    "one for each renewal: descriptors": 70 + Math.floor(minute / 5),
+    "not measured: threads": Number.NaN,
     "one for each backup: series": 200 + minute,
     ...(minute > 50 && { "late: objects": minute - 50 }),
   }));
