@@ -20,5 +20,6 @@ export const additions: Readonly<Record<string, Addition>> = {
   "@node-rs/xxhash": { version: "1.7.8", texts: rust },
   "data-uri-to-buffer": { texts: ["data-uri-to-buffer.txt"] },
   koffi: { version: "3.3.6", texts: [] },
+  node: { version: "26.15.1", texts: ["node.txt", apache] },
   "rocksdb-native": { version: "3.18.1", texts: ["rocksdb.txt", apache] },
 };
