@@ -155,7 +155,7 @@ export const stages: readonly Stage[] = [
     {
       quick: { tools: ["etcd", "porcupine"] },
       all: {
-        tools: ["etcd34", "etcd35-early", "etcd35", "etcd36"],
+        tools: ["etcd34", "etcd35-early", "etcd35", "etcd36", "coredns"],
         packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl"],
       },
     },
