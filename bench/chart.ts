@@ -1,7 +1,5 @@
 // Comparisons as a picture: how many times better than etcd, on a logarithmic scale.
 
-import { times } from "./report.ts";
-
 /** The figures are Quoin's divided by etcd's. */
 export interface ChartRow {
   readonly name: string;
@@ -11,7 +9,7 @@ export interface ChartRow {
   readonly p99: number;
 }
 
-const [width, left, right, top, rowHeight, barHeight] = [920, 290, 150, 84, 58, 14];
+const [width, left, right, top, rowHeight, barHeight] = [920, 290, 190, 84, 58, 14];
 /** The scale's ends: this many times worse and better. */
 const [worst, best] = [1 / 2, 16];
 const colours = {
@@ -30,14 +28,20 @@ function x(ratio: number): number {
 const xml = (text: string): string =>
   text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 
+/** The words for a place on the scale, for both the axis and the bars. */
+function placeName(better: number): string {
+  const factor = Number(Math.max(better, 1 / better).toPrecision(2));
+  return factor === 1 ? "as etcd" : `${factor}x ${better > 1 ? "better" : "worse"}`;
+}
+
 /** One bar from 1x outwards; `better` is the ratio turned so that more is better. */
-function bar(y: number, better: number, shown: string): string[] {
-  if (!Number.isFinite(better)) return [];
+function bar(y: number, better: number, name: string): string[] {
+  if (!Number.isFinite(Math.log(better))) return [];
   const [from, to] = [Math.min(x(1), x(better)), Math.max(x(1), x(better))];
   const colour = better >= 1 ? colours.better : colours.worse;
   return [
     `<rect x="${from.toFixed(1)}" y="${y}" width="${Math.max(1, to - from).toFixed(1)}" height="${barHeight}" fill="${colour}"/>`,
-    `<text x="${(to + 6).toFixed(1)}" y="${y + 11}" font-size="11" fill="${colours.faint}">${shown}</text>`,
+    `<text x="${(to + 6).toFixed(1)}" y="${y + 11}" font-size="11" fill="${colours.faint}">${name}: ${placeName(better)}</text>`,
   ];
 }
 
@@ -48,9 +52,9 @@ function rowOf(c: ChartRow, i: number): string[] {
     `<line x1="10" y1="${y - 6}" x2="${width - 10}" y2="${y - 6}" stroke="#eee"/>`,
     `<text x="10" y="${y + 16}" font-weight="600">${xml(c.name)}</text>`,
     `<text x="10" y="${y + 33}" font-size="11" fill="${colours.faint}">${xml(c.note)}</text>`,
-    ...bar(y, c.rate, `rate ${times(c.rate)}`),
-    ...bar(y + step, 1 / c.cpu, `CPU per operation ${times(c.cpu)}`),
-    ...bar(y + 2 * step, 1 / c.p99, `p99 ${times(c.p99)}`),
+    ...bar(y, c.rate, "rate"),
+    ...bar(y + step, 1 / c.cpu, "CPU per operation"),
+    ...bar(y + 2 * step, 1 / c.p99, "p99"),
   ];
 }
 
@@ -59,7 +63,7 @@ export function chart(title: string, about: string, rows: readonly ChartRow[]): 
   const height = top + rows.length * rowHeight + 10;
   const grid = [1 / 2, 1, 2, 4, 8, 16].flatMap((ratio) => {
     const at = x(ratio).toFixed(1);
-    const name = ratio < 1 ? `1/${1 / ratio}` : `${ratio}x`;
+    const name = placeName(ratio);
     return [
       `<line x1="${at}" y1="${top - 12}" x2="${at}" y2="${height - 10}" stroke="${ratio === 1 ? "#888" : "#e3e3e3"}"/>`,
       `<text x="${at}" y="${top - 18}" text-anchor="middle" font-size="11" fill="${colours.faint}">${name}</text>`,

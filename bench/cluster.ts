@@ -1,5 +1,6 @@
 // Starts the clusters that the rows of bench/matrix.ts run on.
 
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../rigs/free-ports.ts";
@@ -44,6 +45,20 @@ export async function createCluster(
     stack.use(new Member({ ...place, program, folder, initialCluster, tls })),
   );
   return { members, tlsFolder: folder };
+}
+
+/** A new cluster that serves. It ends with the stack. */
+export async function startCluster(
+  program: Program,
+  count: MemberCount,
+  ports: Ports,
+  stack: AsyncDisposableStack,
+): Promise<Cluster> {
+  execFileSync("sync"); // earlier writes must not slow this start
+  const cluster = await createCluster(program, count, ports, stack);
+  for (const member of cluster.members) member.start();
+  await Promise.all(cluster.members.map((member) => member.ready()));
+  return cluster;
 }
 
 export function leaderOf(members: readonly Member[]): Promise<Member> {

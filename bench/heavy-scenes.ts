@@ -28,6 +28,8 @@ export interface Row {
   readonly run: (stage: Stage) => Promise<unknown>;
   /** Later rows need its effect, so it runs even if it is filtered out. */
   readonly isNeeded?: boolean;
+  /** The threshold of the operation's time. */
+  readonly timesEtcd?: number;
 }
 
 /** Rows that run on one member, in order. */
@@ -207,7 +209,7 @@ const large: Scene = {
         watch(stage, { prevKv: true }, 2e8, () => stage.client.kv.delete("/k/", { prefix: true })),
       isNeeded: true,
     },
-    { name: "compaction of 400 values of 500 kB", run: compact },
+    { name: "compaction of 400 values of 500 kB", run: compact, timesEtcd: 1.5 },
   ],
 };
 

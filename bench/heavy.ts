@@ -1,6 +1,6 @@
 // How long other clients wait while one member runs a heavy operation, beside etcd.
 //
-//   npm run bench -- heavy [--only REGEX] [--no-etcd] [--docs]
+//   npm run bench -- heavy [--only REGEX] [--no-etcd] [--docs] [--commit HASH]... [--checkout FOLDER]...
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -12,23 +12,19 @@ import {
   type Program,
   toolFolder,
 } from "../rigs/members/member.ts";
+import { buildOptions, buildServers } from "./builds.ts";
 import { probeDuring } from "./heavy-probes.ts";
 import { type Row, type Scene, scenes } from "./heavy-scenes.ts";
 import { table } from "./markdown.ts";
 import { messageOf } from "./pair.ts";
-import {
-  etcdVersion,
-  exitOnSignals,
-  machine,
-  quoinVersion,
-  shipped,
-  temporaryFolder,
-} from "./processes.ts";
+import { etcdVersion, exitOnSignals, machine, quoinVersion, temporaryFolder } from "./processes.ts";
+import { times } from "./report.ts";
 import { record } from "./summary.ts";
 
 const { values } = parseArgs({
   allowNegative: true,
   options: {
+    ...buildOptions,
     only: { type: "string", default: "" },
     etcd: { type: "boolean", default: true },
     docs: { type: "boolean", default: false },
@@ -72,7 +68,7 @@ async function measure(program: Program, scene: Scene, results: Results): Promis
       );
     } catch (error) {
       console.error(`${program.name}, ${row.name}: FAILED: ${messageOf(error)}`);
-      if (program === shipped) process.exitCode = 1;
+      if (program === quoin) process.exitCode = 1;
     }
   }
 }
@@ -87,26 +83,37 @@ function etcdFor({ isV2 }: Scene): Program {
 }
 
 exitOnSignals();
+await using builds = new AsyncDisposableStack();
+const [quoin, ...others] = await buildServers(values, builds);
+const ofOthers = new Map<Program, Results>(others.map((other) => [other, new Map()]));
 const ofQuoin: Results = new Map();
 const ofEtcd: Results = new Map();
 const versions = new Set<string>();
 for (const scene of scenes.filter(({ rows }) => rows.some((row) => only.test(row.name)))) {
-  await measure(shipped, scene, ofQuoin);
+  await measure(quoin, scene, ofQuoin);
+  for (const [other, results] of ofOthers) await measure(other, scene, results);
   if (!values.etcd) continue;
   const program = etcdFor(scene);
   versions.add(`${etcdVersion(program)}${scene.isV2 ? " for v2" : ""}`);
   await measure(program, scene, ofEtcd);
 }
 const cell = (row: Row, column: number): string =>
-  (values.etcd ? [ofQuoin, ofEtcd] : [ofQuoin])
+  [ofQuoin, ...(values.etcd ? [ofEtcd] : []), ...ofOthers.values()]
     .map((results) => results.get(row)?.[column]?.toFixed(0) ?? "failed")
     .join(" / ");
 const lines = scenes
   .flatMap(({ rows }) => rows.filter((row) => only.test(row.name)))
   .map((row) => [row.name, ...columns.map((_, column) => cell(row, column))]);
+const names = ["Quoin", ...(values.etcd ? ["etcd"] : []), ...others.map(({ name }) => name)];
 const text = [
-  table([values.etcd ? "ms, Quoin / etcd" : "ms", ...columns], lines),
+  table([`ms, ${names.join(" / ")}`, ...columns], lines),
   `${[machine(), ...versions, quoinVersion()].join("; ")}.`,
 ].join("\n\n");
 console.log(text);
+for (const [row, etcdMs] of ofEtcd) {
+  if (row.timesEtcd === undefined) continue;
+  const ratio = Number(ofQuoin.get(row)?.at(-1)) / Number(etcdMs.at(-1));
+  const verdict = ratio <= row.timesEtcd ? "holds" : "falls short";
+  console.log(`${row.name}: ${times(ratio)}, threshold ${times(row.timesEtcd)}: ${verdict}`);
+}
 if (values.docs) record({ heavy: text });

@@ -4,6 +4,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../rigs/checkout.ts";
 
+export const rounded = (n: number): string =>
+  n.toLocaleString("en", { maximumSignificantDigits: 3 });
+
 export const table = (header: readonly string[], lines: readonly (readonly string[])[]): string =>
   [
     `| ${header.join(" | ")} |`,

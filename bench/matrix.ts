@@ -39,6 +39,8 @@ export interface Aim {
   readonly rate: number;
   /** At most this part of etcd's CPU per operation. */
   readonly cpu?: number;
+  /** At most this part of etcd's p99. Default: 1. */
+  readonly p99?: number;
 }
 
 export type MemberCount = 1 | 3;
@@ -67,8 +69,11 @@ export interface Row {
   readonly ports?: Ports;
   /** Sizes of the clusters it runs on. */
   readonly members: readonly MemberCount[];
-  /** Every aim includes a p99 that is not above etcd's. */
+  /** It gets new clusters and long windows. */
+  readonly isHeadline?: boolean;
   readonly aim?: Aim;
+  /** Replaces `aim` on one member. */
+  readonly aimAlone?: Aim;
 }
 
 const both: readonly MemberCount[] = [1, 3];
@@ -107,13 +112,18 @@ const withHttpPort = (row: Row): Row => ({
 });
 
 /**
- * In the order of the run. Workloads that leave much data come last. A thousand clients come before one,
- * so that V8 has compiled the code by then.
+ * Rows that share a cluster run in this order. Workloads that leave much data come last.
+ * A thousand clients come before one, so that V8 has compiled the code by then.
  */
 export const rows: readonly Row[] = [
-  withTls({ ...puts, aim: { rate: 5, cpu: 1 / 6 } }),
-  withTls({ ...gets, aim: { rate: 8 } }),
-  withTls({ ...writes, aim: { rate: 4 } }),
+  withTls({
+    ...puts,
+    isHeadline: true,
+    aim: { rate: 5, cpu: 1 / 6 },
+    aimAlone: { rate: 6, cpu: 1 / 6 },
+  }),
+  withTls({ ...gets, isHeadline: true, aim: { rate: 8 } }),
+  withTls({ ...writes, isHeadline: true, aim: { rate: 3, p99: 0.7 }, aimAlone: { rate: 4 } }),
   withTls({
     name: "new connection, 20 clients",
     workload: "connect",
@@ -136,7 +146,7 @@ export const rows: readonly Row[] = [
   { ...gets, name: "serializable get, 1000 clients", workload: "sget", members: alone },
   writes,
   { name: "Kubernetes write, 1 client", ...write, ...one },
-  { ...list("list of 10k keys", "list10k", "listKeys"), aim: { rate: 3 } },
+  { ...list("list of 10k keys", "list10k", "listKeys"), isHeadline: true, aim: { rate: 3 } },
   { ...list("150k keys by pages of 10,000", "page10k", "pageKeys"), aim: { rate: 3 } },
   { ...list("150k keys by pages of 500", "page500", "pageKeys"), members: alone, aim: { rate: 3 } },
   {
@@ -145,7 +155,7 @@ export const rows: readonly Row[] = [
     isLight: false,
   },
   { ...list("count of 150k keys", "count", "pageKeys"), members: alone },
-  fanOut("watch fan-out to 10k", "fanout"),
+  { ...fanOut("watch fan-out to 10k", "fanout"), isHeadline: true },
   { ...fanOut("watch fan-out to 10k, prevKV", "fanoutprev"), members: alone },
   {
     name: "keep-alive of 10k leases",

@@ -1,16 +1,15 @@
 // Resident memory at rest, and the time and CPU of a start, of one member beside etcd.
 //
-//   npm run bench -- memory [--only REGEXP] [--docs]
+//   npm run bench -- memory [--only REGEXP] [--docs] [--commit HASH]... [--checkout FOLDER]...
 
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
-import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { createMembers, etcd, type Member, type Program } from "../rigs/members/member.ts";
-import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
+import { buildOptions, buildServers } from "./builds.ts";
 import { fill } from "./fill.ts";
 import { table } from "./markdown.ts";
 import {
@@ -24,7 +23,11 @@ import {
 import { record } from "./summary.ts";
 
 const { values } = parseArgs({
-  options: { docs: { type: "boolean", default: false }, only: { type: "string", default: "" } },
+  options: {
+    ...buildOptions,
+    docs: { type: "boolean", default: false },
+    only: { type: "string", default: "" },
+  },
 });
 if (values.docs && values.only !== "") {
   console.error("bench: --docs rewrites the whole table; run it without --only");
@@ -83,7 +86,7 @@ async function isListening({ endpoint }: Member): Promise<boolean> {
 async function measure(program: Program, content: Content): Promise<string[]> {
   console.error(`${program.name}: ${content.name}`);
   await using stack = new AsyncDisposableStack();
-  const own = program.name === "quoin" ? content.quoinFlags : [];
+  const own = program === oracle ? [] : content.quoinFlags;
   const flags = [`--quota-backend-bytes=${8 * 2 ** 30}`, ...own];
   const [created] = await createMembers(program, temporaryFolder(stack), 1, flags);
   const member = stack.use(created as Member);
@@ -112,11 +115,10 @@ if (oracle === undefined) {
 }
 exitOnSignals();
 await using stack = new AsyncDisposableStack();
-const launchers = await packageQuoin(temporaryFolder(stack));
-const built: Program = { name: "quoin", command: [join(launchers, "quoin"), "server"] };
+const builds = await buildServers(values, stack);
 const lines: string[][] = [];
 for (const content of contents.filter(({ name }) => new RegExp(values.only).test(name))) {
-  for (const program of [oracle, built]) lines.push(await measure(program, content));
+  for (const program of [oracle, ...builds]) lines.push(await measure(program, content));
 }
 const header = ["content", "", "MiB at rest", "idle, % of a core"];
 const text = [

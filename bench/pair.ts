@@ -2,13 +2,15 @@
 
 import { execFileSync } from "node:child_process";
 import type { Program } from "../rigs/members/member.ts";
-import { type Cluster, createCluster } from "./cluster.ts";
+import { type Cluster, startCluster } from "./cluster.ts";
 import type { MemberCount, Ports, Row } from "./matrix.ts";
-import { label, type Measurement, type Sample } from "./report.ts";
+import { coldRound, label, type Measurement, type Sample } from "./report.ts";
 import { type Load, measureWindow } from "./window.ts";
 
 export interface Plan {
   readonly load: Load;
+  /** The length of cold windows, and of all windows of a headline row. */
+  readonly headlineSeconds: number;
   readonly rounds: number;
   /** Whether there is no time left to measure anything again. */
   readonly isLate: () => boolean;
@@ -24,21 +26,6 @@ export interface Subject {
 }
 
 type StartedCluster = Subject & Cluster;
-
-/** A fresh cluster, which ends with the stack. */
-async function startCluster(
-  subject: Subject,
-  count: MemberCount,
-  ports: Ports,
-  stack: AsyncDisposableStack,
-): Promise<StartedCluster> {
-  execFileSync("sync"); // earlier writes must not slow this start
-  const cluster = await createCluster(subject.program, count, ports, stack);
-  const { members } = cluster;
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
-  return { ...subject, ...cluster };
-}
 
 interface Pair {
   readonly samples: readonly Sample[];
@@ -56,7 +43,7 @@ async function measurePair(
   for (const cluster of clusters) {
     const { program, label: who } = cluster;
     const what = { ...about, program: who, name: row.name };
-    const name = `  ${program.name}, ${label(row.name, about.members)}`;
+    const name = `  ${program.name}, ${label(row.name, about.members)}${about.round === coldRound ? " (cold)" : ""}`;
     try {
       execFileSync("sync"); // the other server's writes must not count for this one
       const result = await measureWindow(load, cluster, row);
@@ -91,7 +78,10 @@ async function measureCalmPair(
   }
 }
 
-/** The rows on clusters of one size and with the same ports; rounds alternate the order of the programs. */
+/**
+ * The rows on one new cluster of each program. The first row begins with a cold window, which cannot be
+ * repeated. Rounds alternate the order of the programs.
+ */
 export async function measureRows(
   subjects: readonly Subject[],
   members: MemberCount,
@@ -101,12 +91,20 @@ export async function measureRows(
 ): Promise<Sample[]> {
   await using stack = new AsyncDisposableStack();
   const clusters: StartedCluster[] = [];
-  for (const subject of subjects) clusters.push(await startCluster(subject, members, ports, stack));
+  for (const subject of subjects)
+    clusters.push({ ...subject, ...(await startCluster(subject.program, members, ports, stack)) });
   const samples: Sample[] = [];
+  const long = { ...plan.load, seconds: plan.headlineSeconds };
   for (const row of rows) {
+    if (row === rows[0]) {
+      const about = { round: coldRound, members };
+      const cold = await measurePair(clusters, row, about, { ...long, warmupSeconds: 0 });
+      samples.push(...cold.samples);
+    }
+    const load = row.isHeadline ? long : plan.load;
     for (let round = 1; round <= plan.rounds; round++) {
       const order = round % 2 === 1 ? clusters : clusters.toReversed();
-      samples.push(...(await measureCalmPair(order, row, { round, members }, plan)));
+      samples.push(...(await measureCalmPair(order, row, { round, members }, { ...plan, load })));
     }
   }
   await Promise.all(clusters.flatMap((cluster) => cluster.members.map((member) => member.stop())));

@@ -35,6 +35,9 @@ export function refuse(reason: string): never {
   process.exit(2);
 }
 
+export const positive = (flag: string, value: string): number =>
+  Number(value) > 0 ? Number(value) : refuse(`${flag} must be above 0; it is ${value}`);
+
 /** Members are killed and folders removed on "exit", which a signal alone would skip. */
 export function exitOnSignals(): void {
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));

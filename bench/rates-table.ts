@@ -2,9 +2,26 @@
 
 import { table } from "./markdown.ts";
 import type { Row } from "./matrix.ts";
-import { type Comparison, compare, type Run, rateText, stolenText, times } from "./report.ts";
+import {
+  type Comparison,
+  compare,
+  deviceText,
+  type Run,
+  rateText,
+  stolenText,
+  times,
+  windowsText,
+} from "./report.ts";
 
-const columns = ["etcd, op/s", "Quoin, op/s", "rate (rounds)", "CPU per op", "p99", "ceiling"];
+const columns = [
+  "etcd, op/s",
+  "Quoin, op/s",
+  "rate (rounds)",
+  "CPU per op",
+  "p99",
+  "ceiling",
+  "device kB per op, Quoin / etcd",
+];
 
 function span([low, high]: readonly [number, number]): string {
   return Math.abs(high - low) < 0.005 || !Number.isFinite(low)
@@ -21,17 +38,18 @@ function cellsOf(c: Comparison): string[] {
     times(c.cpu),
     times(c.p99),
     Number.isFinite(c.ceiling) ? `${c.ceiling.toFixed(1)}x` : "-",
+    `${deviceText(c.b)} / ${deviceText(c.a)}`,
   ];
 }
 
 export function ratesTable(run: Run, rows: readonly Row[]): string {
-  const { machine, versions, rounds, seconds } = run.about;
+  const { machine, versions } = run.about;
   const all = compare(run, rows).toSorted((x, y) => y.members - x.members);
-  const lines = all.map((c) => [c.row.name, `${c.members}`, ...cellsOf(c)]);
-  const setup = `${machine}; ${versions.join("; ")}; ${rounds} round(s) of ${seconds} s.`;
+  const lines = all.map((c) => [c.name, `${c.members}`, ...cellsOf(c)]);
+  const setup = `${machine}; ${versions.join("; ")}; ${windowsText(run.about)}.`;
   return [
     table(["workload", "members", ...columns], lines),
     `${setup} ${stolenText(run)}`.trimEnd(),
-    ...all.flatMap((c) => c.failures.map((text) => `${c.row.name} failed: ${text}`)),
+    ...all.flatMap((c) => c.failures.map((text) => `${c.name} failed: ${text}`)),
   ].join("\n\n");
 }

@@ -18,16 +18,26 @@ export interface Measurement {
   /** The load generator's CPU time. */
   readonly ownCpuMicrosPerOp?: number;
   readonly cpuShare?: number;
-  readonly wroteBytesPerOp?: number;
+  /** Missing if the data is on no block device. */
+  readonly deviceBytesPerOp?: number;
   readonly rssBytes?: number;
   readonly peakBytes?: number;
   /** Part of all processors' time that the hypervisor gave to other machines in the window. */
   readonly stolenShare: number;
+  /** What only some workloads measure. */
+  readonly extra?: {
+    readonly eventP99Ms?: number;
+    readonly burstCpuMicrosPerOp?: number;
+    readonly highestRssBytes?: number;
+  };
 }
 
+/** The round of a new cluster's first window, in which V8 still compiles. */
+export const coldRound = 0;
+
 export interface Sample {
-  /** "A" (real etcd) or "B". */
-  readonly program: "A" | "B";
+  /** "A" (real etcd), "B" (this checkout), or the name of another build. */
+  readonly program: string;
   readonly round: number;
   readonly members: MemberCount;
   /** The row's name. */
@@ -53,6 +63,7 @@ export interface About {
   readonly sizes: Sizes;
   /** Length of a window. */
   readonly seconds: number;
+  readonly headlineSeconds?: number;
   readonly rounds: number;
   readonly minutes?: number;
 }
@@ -71,6 +82,7 @@ export interface Figures {
   readonly cpu: number;
   /** CPU of the load generator, like `cpu` in microseconds an operation. */
   readonly ownCpu: number;
+  readonly deviceKB: number;
   readonly rssMiB: number;
   readonly errors: number;
 }
@@ -79,7 +91,8 @@ export type Verdict = "holds" | "falls short" | "p99 is higher" | "no aim" | "fa
 
 /** A row on clusters of one size: etcd (a), Quoin (b), and the ratios b / a. */
 export interface Comparison {
-  readonly row: Row;
+  /** The row's name, with a note for a cold window or another build. */
+  readonly name: string;
   readonly members: MemberCount;
   readonly a: Figures;
   readonly b: Figures;
@@ -114,6 +127,7 @@ function figures(samples: readonly Sample[]): Figures {
     p999: of((m) => m.p999Ms),
     cpu: of((m) => m.cpuMicrosPerOp ?? 0),
     ownCpu: of((m) => m.ownCpuMicrosPerOp ?? 0),
+    deviceKB: of((m) => (m.deviceBytesPerOp ?? Number.NaN) / 1000),
     rssMiB: of((m) => (m.rssBytes ?? 0) / 2 ** 20),
     errors: results.reduce((sum, m) => sum + m.errors, 0),
   };
@@ -125,38 +139,65 @@ const by = (b: number, a: number): number => (a > 0 ? b / a : Number.NaN);
 function verdictOf(aim: Aim | undefined, rate: number, cpu: number, p99: number): Verdict {
   if (aim !== undefined && (rate < aim.rate || cpu > (aim.cpu ?? cpu))) return "falls short";
   if (p99 > 1) return "p99 is higher";
+  if (p99 > (aim?.p99 ?? 1)) return "falls short";
   return aim === undefined ? "no aim" : "holds";
+}
+
+/** `samples` are those of etcd and one other program. */
+function compareTwo(
+  about: About,
+  samples: readonly Sample[],
+  aim: Aim | undefined,
+): Omit<Comparison, "name" | "members"> {
+  const ofEtcd = samples.filter((s) => s.program === "A");
+  const ofOther = samples.filter((s) => s.program !== "A");
+  const [a, b] = [figures(ofEtcd), figures(ofOther)];
+  const rounds = ofEtcd
+    .map(({ round, result }) =>
+      by(ofOther.find((s) => s.round === round)?.result?.rate ?? 0, result?.rate ?? 0),
+    )
+    .filter(Number.isFinite);
+  const failures = samples.flatMap((s) =>
+    s.failure === undefined ? [] : [`${s.program === "A" ? about.a : about.b}: ${s.failure}`],
+  );
+  const [rate, cpu, p99] = [by(b.rate, a.rate), by(b.cpu, a.cpu), by(b.p99, a.p99)];
+  const isWhole = failures.length === 0 && a.rate > 0 && b.rate > 0 && b.errors === 0;
+  const ceiling = by((1e6 * about.cores) / b.ownCpu, a.rate);
+  const verdict = isWhole ? verdictOf(aim, rate, cpu, p99) : "failed";
+  const rateSpan = [Math.min(...rounds), Math.max(...rounds)] as const;
+  return { a, b, rate, rateSpan, cpu, p99, ceiling, verdict, failures };
+}
+
+/** Each build beside etcd, warm and then cold. A cold window has no aim. */
+function compareRow(run: Run, row: Row, members: MemberCount): Comparison[] {
+  const aim = members === 1 ? (row.aimAlone ?? row.aim) : row.aim;
+  const ofRow = run.samples.filter((s) => s.name === row.name && s.members === members);
+  return [false, true].flatMap((isCold) => {
+    const samples = ofRow.filter((s) => (s.round === coldRound) === isCold);
+    const builds = new Set(samples.map((s) => (s.program === "A" ? "B" : s.program)));
+    return [...builds].map((build) => {
+      const name = `${row.name}${build === "B" ? "" : ` (${build})`}${isCold ? " (cold)" : ""}`;
+      const two = samples.filter((s) => s.program === "A" || s.program === build);
+      return { name, members, ...compareTwo(run.about, two, isCold ? undefined : aim) };
+    });
+  });
 }
 
 /** In the order of the rows, one member first; rows that were not run are left out. */
 export function compare(run: Run, rows: readonly Row[]): Comparison[] {
   return ([1, 3] as const).flatMap((members) =>
-    rows.flatMap((row) => {
-      const samples = run.samples.filter((s) => s.name === row.name && s.members === members);
-      if (samples.length === 0 || !row.members.includes(members)) return [];
-      const [a, b] = (["A", "B"] as const).map((program) =>
-        figures(samples.filter((s) => s.program === program)),
-      ) as [Figures, Figures];
-      const rounds = [...new Set(samples.map((s) => s.round))].flatMap((round) => {
-        const of = (program: "A" | "B"): number =>
-          samples.find((s) => s.program === program && s.round === round)?.result?.rate ?? 0;
-        const ratio = by(of("B"), of("A"));
-        return Number.isNaN(ratio) ? [] : [ratio];
-      });
-      const failures = samples.flatMap((s) =>
-        s.failure === undefined
-          ? []
-          : [`${s.program === "A" ? run.about.a : run.about.b}: ${s.failure}`],
-      );
-      const [rate, cpu, p99] = [by(b.rate, a.rate), by(b.cpu, a.cpu), by(b.p99, a.p99)];
-      const isWhole = failures.length === 0 && a.rate > 0 && b.rate > 0 && b.errors === 0;
-      const ceiling = by((1e6 * run.about.cores) / b.ownCpu, a.rate);
-      const verdict = isWhole ? verdictOf(row.aim, rate, cpu, p99) : "failed";
-      const rateSpan = [Math.min(...rounds), Math.max(...rounds)] as const;
-      return [{ row, members, a, b, rate, rateSpan, cpu, p99, ceiling, verdict, failures }];
-    }),
+    rows
+      .filter((row) => row.members.includes(members))
+      .flatMap((row) => compareRow(run, row, members)),
   );
 }
+
+export const deviceText = ({ deviceKB }: Figures): string =>
+  Number.isNaN(deviceKB) ? "-" : deviceKB.toFixed(1);
+
+export const windowsText = ({ rounds, seconds, headlineSeconds = seconds }: About): string =>
+  `${rounds} round(s) of ${seconds} s` +
+  (headlineSeconds === seconds ? "" : ` (headline rows and cold windows: ${headlineSeconds} s)`);
 
 export const times = (ratio: number): string =>
   Number.isFinite(ratio) ? `${ratio.toFixed(2)}x` : "-";
@@ -180,7 +221,7 @@ export function stolenText(run: Run): string {
 export function report(run: Run, rows: readonly Row[]): string {
   const { about } = run;
   const header = ["workload", "", "ops/s", "p50 ms", "p99 ms", "p99.9 ms"];
-  header.push("CPU us/op", "RSS MiB", "errors");
+  header.push("CPU us/op", "device kB/op", "RSS MiB", "errors");
   const lines: string[][] = [header];
   for (const c of compare(run, rows)) {
     for (const [who, f] of [
@@ -188,10 +229,11 @@ export function report(run: Run, rows: readonly Row[]): string {
       [about.b, c.b],
     ] as const) {
       const cells = [f.p50.toFixed(2), f.p99.toFixed(2), f.p999.toFixed(2), f.cpu.toFixed(1)];
-      const name = f === c.a ? label(c.row.name, c.members) : "";
+      cells.push(deviceText(f));
+      const name = f === c.a ? label(c.name, c.members) : "";
       lines.push([name, who, rateText(f.rate), ...cells, f.rssMiB.toFixed(0), `${f.errors}`]);
     }
-    const ratios = (["p50", "p99", "p999", "cpu", "rssMiB"] as const).map((key) =>
+    const ratios = (["p50", "p99", "p999", "cpu", "deviceKB", "rssMiB"] as const).map((key) =>
       times(by(c.b[key], c.a[key])),
     );
     lines.push(["", "ratio", times(c.rate), ...ratios, c.verdict]);
@@ -210,7 +252,7 @@ export function report(run: Run, rows: readonly Row[]): string {
 export function headline(about: About): string {
   return (
     `${about.when}  ${about.machine}, data on ${about.disk}\n` +
-    `${about.versions.join("; ")}; ${about.rounds} round(s) of ${about.seconds} s a workload, ` +
+    `${about.versions.join("; ")}; ${windowsText(about)}, ` +
     `load generator and servers on the same CPUs, load average before ${about.loadBefore.toFixed(1)}`
   );
 }

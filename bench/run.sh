@@ -3,6 +3,7 @@
 #
 #   run.sh                  rates and backup
 #   run.sh FLAGS            rates beside etcd, or of the v2 API with --v2 (bench/run.ts)
+#   run.sh everyday [FLAGS] light load, bursts and rest, beside etcd (bench/everyday/main.ts)
 #   run.sh tls [FLAGS]      only the rates with TLS
 #   run.sh threads [FLAGS]  rates without and with client threads (bench/threads.ts)
 #   run.sh costs [FLAGS]    rates with 1000 quotas, and beside earlier commits (bench/costs.ts)
@@ -27,7 +28,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-case "${1:-}" in sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
+case "${1:-}" in everyday | sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

@@ -3,6 +3,7 @@
 //
 //   npm run bench -- [--quick] [--only REGEXP] [--rounds N] [--seconds N] [--minutes N] [--docs]
 //                                                            disturbed windows are repeated for N minutes
+//   npm run bench -- --commit HASH --checkout FOLDER         further builds, in the headline rows or those of --only
 //   npm run bench -- --from .out/bench/latest.json --docs    records an earlier run
 //   npm run bench -- --v2                                    the v2 API beside etcd 3.5 (bench/v2-matrix.ts)
 
@@ -12,6 +13,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import { etcd, type Program, programNamed, toolFolder } from "../rigs/members/member.ts";
+import { buildOptions, buildServers } from "./builds.ts";
 import {
   allPorts,
   fullSizes,
@@ -28,8 +30,9 @@ import {
   exitOnSignals,
   machine,
   outputOf,
+  positive,
   quoinVersion,
-  shipped,
+  refuse,
 } from "./processes.ts";
 import { ratesTable } from "./rates-table.ts";
 import { type About, label, type Run, report, type Sample } from "./report.ts";
@@ -38,6 +41,7 @@ import { v2Rows } from "./v2-matrix.ts";
 
 const { values } = parseArgs({
   options: {
+    ...buildOptions,
     rounds: { type: "string" },
     seconds: { type: "string" },
     minutes: { type: "string", default: "30" },
@@ -61,8 +65,11 @@ if (values.docs && values.only !== "" && values.from === undefined) {
 }
 const rows = values.v2 ? v2Rows : v3Rows;
 const out = join(root, ".out", values.v2 ? "bench-v2" : "bench");
-const rounds = Number(values.rounds ?? (values.quick ? 1 : 2));
-const seconds = Number(values.seconds ?? (values.quick ? 2 : 4));
+const rounds = positive("--rounds", values.rounds ?? (values.quick ? "1" : "2"));
+const seconds = positive("--seconds", values.seconds ?? (values.quick ? "2" : "4"));
+const headlineSeconds = values.seconds === undefined && !values.quick ? 10 : seconds;
+if (values.docs && headlineSeconds < 10)
+  refuse(`--docs needs windows of 10 s, not ${seconds} s; run it without --seconds and --quick`);
 /** v2 has no fill of 100,000 keys before its first row, during which V8 would compile. */
 const warmupSeconds = values.v2 ? seconds : Math.min(1.5, seconds / 2);
 const sizes: Sizes = values.quick ? quickSizes : fullSizes;
@@ -73,6 +80,15 @@ function rowsOn(count: MemberCount, ports: Ports): readonly Row[] {
     .filter((row) => row.members.includes(count) && (row.ports ?? "plain") === ports)
     .filter((row) => only.test(label(row.name, count)));
 }
+
+/** The rows of each list share their clusters. */
+const setups = allPorts.flatMap((ports) =>
+  ([1, 3] as const).flatMap((members) => {
+    const groups = Map.groupBy(rowsOn(members, ports), (row) => row.isHeadline && row);
+    return [...groups.values()].map((list) => ({ members, ports, list }));
+  }),
+);
+if (setups.length === 0) refuse(`--only ${values.only} matches no row; bench/matrix.ts lists them`);
 
 function etcd35(): Program | undefined {
   const folder = toolFolder("etcd35");
@@ -96,6 +112,7 @@ function aboutThisRun(oracle: Program, subject: Program): About {
     loadBefore: loadavg()[0] ?? 0,
     sizes,
     seconds,
+    headlineSeconds,
     rounds,
   };
 }
@@ -103,7 +120,9 @@ function aboutThisRun(oracle: Program, subject: Program): About {
 async function runAll(): Promise<Run> {
   const folder = toolFolder("bench");
   const oracle = values.v2 ? etcd35() : etcd();
-  const subject = values.subject === "quoin" ? shipped : programNamed(values.subject);
+  await using stack = new AsyncDisposableStack();
+  const [built, ...others] = await buildServers(values, stack);
+  const subject = values.subject === "quoin" ? built : programNamed(values.subject);
   if (folder === undefined || oracle === undefined || subject === undefined) {
     console.error("bench: building the load generator and etcd needs Go");
     process.exit(2);
@@ -112,19 +131,19 @@ async function runAll(): Promise<Run> {
   const subjects: Subject[] = [
     { program: withApi(oracle), label: "A" },
     { program: withApi(subject), label: "B" },
+    ...others.map((other) => ({ program: withApi(other), label: other.name })),
   ];
   const began = performance.now();
   const minutes = (): number => (performance.now() - began) / 60_000;
   const load = { tool: join(folder, "bench"), sizes, seconds, warmupSeconds };
-  const plan = { load, rounds, isLate: () => minutes() > Number(values.minutes) };
+  const plan = { load, headlineSeconds, rounds, isLate: () => minutes() > Number(values.minutes) };
   const samples: Sample[] = [];
-  const setups = allPorts.flatMap((ports) => ([1, 3] as const).map((n) => [n, ports] as const));
-  for (const [members, ports] of setups) {
-    const list = rowsOn(members, ports);
-    if (list.length === 0) continue;
+  for (const { members, ports, list } of setups) {
+    const hasOthers = values.only !== "" || values.v2 || list.some((row) => row.isHeadline);
+    const measured = hasOthers ? subjects : subjects.slice(0, 2);
     console.error(`${members} member(s), after ${minutes().toFixed(1)} min`);
     try {
-      samples.push(...(await measureRows(subjects, members, ports, list, plan)));
+      samples.push(...(await measureRows(measured, members, ports, list, plan)));
     } catch (error) {
       const failure = messageOf(error);
       console.error(`  clusters of ${members}: FAILED: ${failure}`);

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../rigs/checkout.ts";
 import { type ChartRow, chart } from "./chart.ts";
-import { cellOf, linesOf, partOf, table, withPart, writePart } from "./markdown.ts";
+import { cellOf, linesOf, partOf, rounded, table, withPart, writePart } from "./markdown.ts";
 
 const resultsPage = "bench/RESULTS.md";
 const summaryPage = "docs/performance.md";
@@ -28,7 +28,6 @@ const further = [
 const programs = ["etcd", "quoin"];
 
 const read = (page: string): string => readFileSync(join(root, page), "utf8");
-const rounded = (n: number): string => n.toLocaleString("en", { maximumSignificantDigits: 3 });
 
 /** The numbers in a cell of a part's table. `keys` are the first cells of its line. */
 type Figures = (part: string, keys: readonly string[], column: string) => [number, ...number[]];
@@ -50,6 +49,25 @@ function chartRow(figures: Figures, name: string): ChartRow {
   const [etcd, quoin] = ratesOf(figures, name);
   const note = `etcd ${etcd}, Quoin ${quoin} a second`;
   return { name, note, rate: ratio("rate (rounds)"), cpu: ratio("CPU per op"), p99: ratio("p99") };
+}
+
+/** Empty if no run is recorded. */
+function everydaySection(recorded: string): string {
+  const [failure] = /^(etcd|quoin) failed.*/m.exec(recorded) ?? [];
+  if (failure !== undefined) throw new Error(`${resultsPage} says: ${failure}: measure it again`);
+  const lines = linesOf(recorded)
+    .slice(1)
+    .filter(([work = ""]) => !/\(cold\)|: times /.test(work));
+  if (lines.length === 0) return "";
+  return [
+    "## Everyday work",
+    table(
+      ["Three members with TLS; lower is better", "etcd", "Quoin"],
+      lines.map((cells) => cells.slice(0, 3)),
+    ),
+    "The writes are those of Kubernetes, and a burst has 5,000. CPU and bytes are sums over the members. " +
+      "[The results](../bench/RESULTS.md#everyday-work) also have members that have just started.",
+  ].join("\n\n");
 }
 
 function memoryTable(figures: Figures): string {
@@ -76,11 +94,12 @@ function slowerTable(figures: Figures, snapshots: readonly string[]): string {
         programs.map((program) => figures("restore", [keys, program], column)[0]),
       ),
     );
-  // Those cells have Quoin's milliseconds first.
+  // Those cells have Quoin's milliseconds first, and then etcd's.
   const heavy = (name: string): string[][] =>
     timed(
       name,
       figures("heavy", [name], "the operation")
+        .slice(0, 2)
         .toReversed()
         .map((ms) => ms / 1000),
     );
@@ -111,6 +130,7 @@ export function summaryFiles(results: string): Record<string, string> {
   const [, setup = ""] = /^(\d+ cores .*?); Quoin/m.exec(partOf(results, "rates")) ?? [];
   const snapshots = linesOf(partOf(results, "restore")).map(([keys = ""]) => keys);
   const parts = {
+    everyday: everydaySection(partOf(results, "everyday")),
     rates: table(
       ["Operations a second, three members", "etcd", "Quoin"],
       [...charted, ...further].map((name) => [name, ...ratesOf(figures, name)]),
@@ -125,11 +145,7 @@ export function summaryFiles(results: string): Record<string, string> {
       (page, [part, text]) => withPart(page, part, text),
       read(summaryPage),
     ),
-    "docs/performance.svg": chart(
-      "Quoin beside etcd, three members: right of 1x is better",
-      setup,
-      rows,
-    ),
+    "docs/performance.svg": chart("Quoin beside etcd, three members", setup, rows),
   };
 }
 

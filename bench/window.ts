@@ -24,13 +24,14 @@ const loadTimeoutMs = 300_000;
 export async function measureWindow(
   { tool, sizes, seconds, warmupSeconds }: Load,
   { members, tlsFolder }: Cluster,
-  row: Row,
+  row: Omit<Row, "name" | "members">,
 ): Promise<Measurement> {
   const endpoints = await leaderFirst(members);
   if (row.at === "follower") endpoints.reverse();
   const args = [
     ...["-endpoints", endpoints.join(","), "-workload", row.workload],
     ...["-pids", members.map((member) => member.pid).join(",")],
+    ...["-data", members[0]!.dataDir],
     ...["-clients", `${row.clients}`, "-conns", `${row.conns}`, ...row.flags(sizes)],
     ...["-duration", `${seconds}s`, "-warmup", `${warmupSeconds}s`],
     ...(row.isLight ? ["-light"] : []),
@@ -44,7 +45,7 @@ export async function measureWindow(
   const [file, ...words] = alone([tool, ...args]);
   const { status, stdout, stderr, error } = spawnSync(file, words, {
     encoding: "utf8",
-    timeout: loadTimeoutMs,
+    timeout: loadTimeoutMs + Math.ceil(1000 * (warmupSeconds + seconds)),
   });
   if (status !== 0) throw new Error(error?.message ?? stderr.trim());
   return JSON.parse(stdout) as Measurement;

@@ -8,7 +8,15 @@ import { chart } from "../chart.ts";
 import { withPart } from "../markdown.ts";
 import { fullSizes, type Row, rows } from "../matrix.ts";
 import { ratesTable } from "../rates-table.ts";
-import { compare, label, type Measurement, type Run, report, type Sample } from "../report.ts";
+import {
+  coldRound,
+  compare,
+  label,
+  type Measurement,
+  type Run,
+  report,
+  type Sample,
+} from "../report.ts";
 import { summaryFiles } from "../summary.ts";
 
 const row = (name: string, over: Partial<Row> = {}): Row => ({
@@ -119,9 +127,45 @@ test("ratesTable() has both programs' rates, and no figure of a row with errors"
   const text = ratesTable(run, [row("slow", { aim: { rate: 2 } }), row("erring")]);
   assert.match(
     text,
-    /^\| slow \| 1 \| 100.0 \| 150.0 \| \*\*1.50x\*\* \| 1.00x \| 1.00x \| - \|$/m,
+    /^\| slow \| 1 \| 100.0 \| 150.0 \| \*\*1.50x\*\* \| 1.00x \| 1.00x \| - \| - \/ - \|$/m,
   );
   assert.match(text, /^\| erring \| 1( \| failed)+ \|$/m);
+});
+
+test("cold windows and further builds stay out of a row's figures", () => {
+  const run = runOf([
+    ...pair("put", measured(50, 1), measured(50, 1), coldRound),
+    ...pair("put", measured(100, 1), measured(300, 1)),
+    { program: "abc123", round: 1, members: 1, name: "put", result: measured(200, 1) },
+  ]);
+  assert.deepEqual(
+    compare(run, [row("put", { aim: { rate: 3 } })]).map((c) => [c.name, c.rate, c.verdict]),
+    [
+      ["put", 3, "holds"],
+      ["put (abc123)", 2, "falls short"],
+      ["put (cold)", 1, "no aim"],
+    ],
+  );
+});
+
+test("one member can have an aim of its own, with a lower p99", () => {
+  const listed = [row("put", { aim: { rate: 9 }, aimAlone: { rate: 1, p99: 0.7 } })];
+  const verdict = (p99Ms: number): string | undefined =>
+    compare(runOf(pair("put", measured(1, 1), measured(1, 1, { p99Ms }))), listed)[0]?.verdict;
+  assert.deepEqual([1.4, 1.5].map(verdict), ["holds", "falls short"]);
+});
+
+test("a bar has the label of the place on the axis at which it ends", () => {
+  const svg = chart("", "", [{ name: "", note: "", rate: 8, cpu: 0.25, p99: 2 }]);
+  const bars = [...svg.matchAll(/<rect x="(.*?)".* width="(.*?)".*\n.*: (.*)</g)];
+  assert.deepEqual(
+    bars.map((bar) => bar[3]),
+    ["8x better", "4x better", "2x worse"],
+  );
+  for (const [, from, width, place = ""] of bars) {
+    const end = Number(from) + (place.endsWith("better") ? Number(width) : 0);
+    assert.match(svg, new RegExp(`<text x="${end.toFixed(1)}".*>${place}<`));
+  }
 });
 
 test("withPart() replaces what is between the markers and nothing else", () => {
@@ -139,7 +183,6 @@ test("chart() is well formed whatever a ratio is", () => {
   ]);
   const list = compare(run, [row("a < b & c"), row("nothing")]).map((c) => ({
     ...c,
-    name: c.row.name,
     note: "",
   }));
   const svg = chart("one", run.about.machine, list);
@@ -170,7 +213,7 @@ test("a new run's rates reach the manual's tables and chart", () => {
   const files = summaryFiles(withPart(results, "rates", ratesTable(runOf(samples), rows)));
   assert.match(files["docs/performance.md"] ?? "", /\| put, 1 client \| 1,000 \| 4,320 \|/);
   assert.doesNotMatch(files["docs/performance.md"] ?? "", /\| put of 1 MiB/);
-  assert.equal(files["docs/performance.svg"]?.match(/rate 4.32x/g)?.length, 5);
+  assert.equal(files["docs/performance.svg"]?.match(/rate: 4.3x better/g)?.length, 5);
 });
 
 test("a new run's restore reaches the manual", () => {
@@ -190,6 +233,12 @@ test("a new run's restore reaches the manual", () => {
   const about = { setup: "", keys: 5000, valueBytes: 9, fileBytes: 0, writers: 0, rounds: 1 };
   const files = summaryFiles(withPart(results, "restore", restoreReport([{ about, samples }])));
   assert.match(files["docs/performance.md"] ?? "", /5,000 keys of 9 bytes.* \| 2.0 s \| 4.0 s \|/);
+});
+
+test("the manual takes no time of a heavy operation from a further build", () => {
+  const line = "| compaction of 800,000 rows | - | - | - | 2000 / 1000 / 9000 |";
+  const files = summaryFiles(results.replace(/^\| compaction of 800,000 .*$/m, line));
+  assert.match(files["docs/performance.md"] ?? "", /800,000 rows \| 1.0 s \| 2.0 s/);
 });
 
 test("the manual takes no figure from a row that failed or is missing", () => {

@@ -4,9 +4,10 @@ import { root } from "../checkout.ts";
 import { execute } from "../commands.ts";
 
 /** Quoin as it is installed: the launchers of bin/ before the image's bundle (`npm run bundle`). */
-export async function packageQuoin(folder: string): Promise<string> {
+export async function packageQuoin(folder: string, checkout = root): Promise<string> {
   const bundled = await execute([
     "npm",
+    `--prefix=${checkout}`,
     "run",
     "-s",
     "bundle",
@@ -14,8 +15,8 @@ export async function packageQuoin(folder: string): Promise<string> {
     `--outdir=${folder}/dist/bin`,
   ]);
   if (bundled.code !== 0) throw new Error(`npm run bundle failed:\n${bundled.output}`);
-  cpSync(join(root, "bin"), join(folder, "bin"), { recursive: true });
-  cpSync(join(root, "package.json"), join(folder, "package.json"));
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  cpSync(join(checkout, "bin"), join(folder, "bin"), { recursive: true });
+  cpSync(join(checkout, "package.json"), join(folder, "package.json"));
+  symlinkSync(join(checkout, "node_modules"), join(folder, "node_modules"));
   return join(folder, "bin");
 }

@@ -79,6 +79,7 @@ func update(ctx context.Context, b *bench, w *worker, n int, known *atomic.Int64
 			return wrongf("%s: written at revision %d, which it no longer had (%d)", key, sent, expected)
 		}
 		known.Store(r.Header.Revision)
+		w.written = r.Header.Revision
 		return nil
 	}
 	kvs := r.Responses[0].GetResponseRange().GetKvs()

@@ -24,6 +24,7 @@
 //	drive: for streams: one call per worker, in a goroutine of
 //	       its own, that ends soon after w.isOver(). It calls w.answered(start, items) per
 //	       operation and w.failed(err).
+//	pass:  for a schedule: it gets all workers, once for the warm-up and once for the window.
 //
 // and optionally workers (other than -clients), verify (after the window, when all workers have
 // ended; an error fails the run), extra (what else was measured, after the window) and close. What
@@ -57,6 +58,7 @@ type load struct {
 	workers int
 	op      operation
 	drive   func(w *worker)
+	pass    func(workers []*worker, length time.Duration)
 	begin   time.Time
 	done    <-chan struct{}
 	ops     func() int

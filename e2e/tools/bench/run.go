@@ -17,27 +17,27 @@ import (
 // Result is the line bench prints. Latencies are of operations that ended in the window, unless
 // the workload times something else (expiry).
 type Result struct {
-	Workload   string  `json:"workload"`
-	Clients    int     `json:"clients"`
-	Conns      int     `json:"conns"`
-	ValueSize  int     `json:"valueSize"`
-	KeySpace   int     `json:"keySpace"`
-	Ops        int     `json:"ops"`
-	Items      int64   `json:"items,omitempty"` // keys or events those operations held
-	Errors     int64   `json:"errors"`
-	LastError  string  `json:"lastError,omitempty"`
-	Seconds    float64 `json:"seconds"`
-	Rate       float64 `json:"rate"` // operations per second
-	P50Ms      float64 `json:"p50Ms"`
-	P99Ms      float64 `json:"p99Ms"`
-	P999Ms     float64 `json:"p999Ms"`
-	MaxMs      float64 `json:"maxMs"`
-	CPUMicros  float64 `json:"cpuMicrosPerOp,omitempty"` // servers' user + system time
-	OwnMicros  float64 `json:"ownCpuMicrosPerOp"`        // the load generator's own time
-	CPUShare   float64 `json:"cpuShare,omitempty"`       // CPUs the servers had in use
-	WroteBytes float64 `json:"wroteBytesPerOp,omitempty"`
-	RSSBytes   int64   `json:"rssBytes,omitempty"`  // of the servers, at the end of the window
-	PeakBytes  int64   `json:"peakBytes,omitempty"` // sum of their high-water marks
+	Workload  string  `json:"workload"`
+	Clients   int     `json:"clients"`
+	Conns     int     `json:"conns"`
+	ValueSize int     `json:"valueSize"`
+	KeySpace  int     `json:"keySpace"`
+	Ops       int     `json:"ops"`
+	Items     int64   `json:"items,omitempty"` // keys or events those operations held
+	Errors    int64   `json:"errors"`
+	LastError string  `json:"lastError,omitempty"`
+	Seconds   float64 `json:"seconds"`
+	Rate      float64 `json:"rate"` // operations per second
+	P50Ms     float64 `json:"p50Ms"`
+	P99Ms     float64 `json:"p99Ms"`
+	P999Ms    float64 `json:"p999Ms"`
+	MaxMs     float64 `json:"maxMs"`
+	CPUMicros float64 `json:"cpuMicrosPerOp,omitempty"` // servers' user + system time
+	OwnMicros float64 `json:"ownCpuMicrosPerOp"`        // the load generator's own time
+	CPUShare  float64 `json:"cpuShare,omitempty"`       // CPUs the servers had in use
+	DiskBytes float64 `json:"deviceBytesPerOp,omitempty"`
+	RSSBytes  int64   `json:"rssBytes,omitempty"`  // of the servers, at the end of the window
+	PeakBytes int64   `json:"peakBytes,omitempty"` // sum of their high-water marks
 	// StolenShare is the part of all processors' time that the hypervisor gave to other machines.
 	StolenShare float64 `json:"stolenShare"`
 	// Extra is what only this workload measures.
@@ -72,6 +72,7 @@ type worker struct {
 	items     int64
 	errors    int64
 	lastError error
+	written   int64 // the revision of its last Kubernetes write
 }
 
 // errDone ends a worker that has nothing left to do.
@@ -112,8 +113,9 @@ func (w *worker) loop(op operation) {
 }
 
 // once is false when there is nothing left to do.
-func (w *worker) once(op operation) bool {
-	start := time.Now()
+func (w *worker) once(op operation) bool { return w.onceSince(time.Now(), op) }
+
+func (w *worker) onceSince(start time.Time, op operation) bool {
 	ctx, cancel := context.Background(), func() {}
 	if !*isLight {
 		ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
@@ -141,7 +143,7 @@ func run(o options) (*Result, error) {
 	if err := b.dial(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute+o.warmup+o.duration)
 	defer cancel()
 	load, err := chosen.prepare(ctx, b)
 	if err != nil {
@@ -184,8 +186,16 @@ func (b *bench) measure(load *load) (workers []*worker, seconds float64, before,
 	for i := range load.workers {
 		workers = append(workers, &worker{bench: b, index: i, route: b.routes[i%len(b.routes)], random: rand.New(rand.NewPCG(b.seed, uint64(i)))})
 	}
+	pass := load.pass
 	if load.op != nil && len(workers) == 1 {
-		seconds, before, after = b.measureAlone(workers[0], load.op)
+		// The window of one closed loop begins and ends with an operation, however long that takes.
+		pass = func(workers []*worker, length time.Duration) {
+			for began := time.Now(); workers[0].once(load.op) && time.Since(began) < length; {
+			}
+		}
+	}
+	if pass != nil {
+		seconds, before, after = b.measurePass(workers, pass)
 		return workers, seconds, before, after
 	}
 	var wg sync.WaitGroup
@@ -197,7 +207,7 @@ func (b *bench) measure(load *load) (workers []*worker, seconds float64, before,
 	} else {
 		time.Sleep(time.Until(load.begin))
 	}
-	before = usageOf(b.pids)
+	before = b.usage()
 	b.began = time.Now()
 	b.phase.Store(measuring)
 	if load.done == nil {
@@ -206,24 +216,22 @@ func (b *bench) measure(load *load) (workers []*worker, seconds float64, before,
 		<-load.done
 	}
 	b.phase.Store(over)
-	after = usageOf(b.pids)
+	after = b.usage()
 	seconds = time.Since(b.began).Seconds()
 	wg.Wait()
 	return workers, seconds, before, after
 }
 
-// measureAlone is for one closed loop: the window begins and ends with an operation, however long
-// that takes.
-func (b *bench) measureAlone(w *worker, op operation) (seconds float64, before, after usage) {
-	for began := time.Now(); w.once(op) && time.Since(began) < b.warmup; {
+func (b *bench) measurePass(workers []*worker, pass func([]*worker, time.Duration)) (seconds float64, before, after usage) {
+	if b.warmup > 0 {
+		pass(workers, b.warmup)
 	}
-	before = usageOf(b.pids)
+	before = b.usage()
 	b.began = time.Now()
 	b.phase.Store(measuring)
-	for w.once(op) && time.Since(b.began) < b.duration {
-	}
+	pass(workers, b.duration)
 	seconds = time.Since(b.began).Seconds()
-	after = usageOf(b.pids)
+	after = b.usage()
 	b.phase.Store(over)
 	return seconds, before, after
 }
@@ -248,18 +256,16 @@ func summarize(o options, load *load, workers []*worker, seconds float64, before
 	r.StolenShare = float64(after.stolen-before.stolen) / float64(max(1, after.ticks-before.ticks))
 	r.P50Ms, r.P99Ms = quantile(all, 0.5), quantile(all, 0.99)
 	r.P999Ms, r.MaxMs = quantile(all, 0.999), quantile(all, 1)
+	spent := after.cpu - before.cpu
+	r.CPUShare = spent.Seconds() / seconds
+	r.RSSBytes, r.PeakBytes = after.rss, after.peak
 	if r.Ops == 0 {
 		return r
 	}
 	ops := float64(r.Ops)
 	r.OwnMicros = float64((after.own - before.own).Microseconds()) / ops
-	if len(o.pids) > 0 {
-		spent := after.cpu - before.cpu
-		r.CPUMicros = float64(spent.Microseconds()) / ops
-		r.CPUShare = spent.Seconds() / seconds
-		r.WroteBytes = float64(after.wrote-before.wrote) / ops
-		r.RSSBytes, r.PeakBytes = after.rss, after.peak
-	}
+	r.CPUMicros = float64(spent.Microseconds()) / ops
+	r.DiskBytes = float64(after.wrote-before.wrote) / ops
 	return r
 }
 

@@ -2,41 +2,42 @@ package main
 
 import (
 	"bufio"
+	"flag"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
+
+var dataFolder = flag.String("data", "", "count the bytes that reach the device of this folder")
 
 // usage is what processes and their threads have spent so far; children are not counted.
 type usage struct {
 	cpu       time.Duration
 	own       time.Duration // of this process
 	rss, peak int64         // bytes
-	wrote     int64         // bytes sent towards the disk
+	wrote     int64         // bytes that reached the device, from any process
 	// of all processors since boot, in ticks: passed, and given by the hypervisor to other machines
 	ticks, stolen int64
 }
 
-// clockTick is the kernel's USER_HZ, 100 on every Linux that Go runs on.
-const clockTick = 10 * time.Millisecond
-
-// usageOf sums over the processes.
-func usageOf(pids []int) usage {
-	var sum usage
+// usage sums over the servers.
+func (b *bench) usage() usage {
+	sum := usage{wrote: deviceBytes(*dataFolder)}
 	var own syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &own) == nil {
 		sum.own = time.Duration(own.Utime.Nano() + own.Stime.Nano())
 	}
 	sum.ticks, sum.stolen = processorTicks()
-	for _, pid := range pids {
+	for _, pid := range b.pids {
 		u := usageOfOne(pid)
 		sum.cpu += u.cpu
 		sum.rss += u.rss
 		sum.peak += u.peak
-		sum.wrote += u.wrote
 	}
 	return sum
 }
@@ -59,24 +60,30 @@ func processorTicks() (all, stolen int64) {
 	return all, stolen
 }
 
-// usageOfOne reads /proc/<pid>/{stat,status,io}; zero when there is no such process.
+// deviceBytes is zero if the folder is on no block device. A process's own count, in /proc/PID/io,
+// would include files that are deleted before they are written.
+func deviceBytes(folder string) int64 {
+	var file unix.Stat_t
+	if unix.Stat(folder, &file) != nil {
+		return 0
+	}
+	stat, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(file.Dev), unix.Minor(file.Dev)))
+	if err != nil {
+		return 0
+	}
+	sectors, _ := strconv.ParseInt(strings.Fields(string(stat))[6], 10, 64)
+	return 512 * sectors
+}
+
+// usageOfOne is zero when there is no such process.
 func usageOfOne(pid int) usage {
 	var u usage
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	// The clock of clock_getcpuclockid(3) counts nanoseconds, and includes threads that have ended.
+	var spent unix.Timespec
+	if unix.ClockGettime(int32(^pid<<3|2), &spent) != nil {
 		return u
 	}
-	// The command name stands in parentheses and may hold spaces; utime and stime are fields 14, 15.
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	for _, f := range fields[11:13] {
-		ticks, _ := strconv.ParseInt(f, 10, 64)
-		u.cpu += time.Duration(ticks) * clockTick
-	}
-	if io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)); err == nil {
-		if _, rest, ok := strings.Cut(string(io), "\nwrite_bytes: "); ok {
-			u.wrote, _ = strconv.ParseInt(strings.SplitN(rest, "\n", 2)[0], 10, 64)
-		}
-	}
+	u.cpu = time.Duration(spent.Nano())
 	status, err := os.Open(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return u
