@@ -7,9 +7,9 @@ import { root } from "./checkout.ts";
 
 const running = new Set<ChildProcess>();
 
-/** Sends SIGTERM to the programs that `execute` started and that still run. */
-export function killRunning(): void {
-  for (const child of running) child.kill("SIGTERM");
+/** Sends the signal to the programs that `execute` started and that still run. */
+export function killRunning(signal: NodeJS.Signals = "SIGTERM"): void {
+  for (const child of running) child.kill(signal);
 }
 
 interface Result {

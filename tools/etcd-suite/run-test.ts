@@ -25,7 +25,7 @@ const deadlineSeconds = 600;
 export const canIsolate = process.getuid?.() === 0 && isInPath("unshare") && isInPath("ip");
 
 /** The command, run in the folder and, where that is possible, in namespaces of its own. */
-function placed(folder: string, command: string[]): string[] {
+export function placed(folder: string, command: string[]): string[] {
   const inFolder = (script: string) => ["sh", "-c", `cd "$0" && ${script}`, folder, ...command];
   if (!canIsolate) return inFolder('exec "$@"');
   const namespaces = ["--net", "--pid", "--mount-proc", "--fork", "--kill-child"];
@@ -33,7 +33,7 @@ function placed(folder: string, command: string[]): string[] {
 }
 
 /** The suite's programs pass on every ETCD_ variable that they find to the programs under test. */
-function withoutEtcdVariables(): NodeJS.ProcessEnv {
+export function withoutEtcdVariables(): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const name of Object.keys(process.env)) {
     if (/^(ETCD|ETCDCTL|EXPECT)_/.test(name)) env[name] = undefined;
