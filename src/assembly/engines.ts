@@ -26,14 +26,15 @@ const warningPauseMs = 10_000;
 /** This empty file in an engine's folder tells the next start to check every table. */
 const suspectPathOf = (dir: string): string => join(dir, "quoin-suspect");
 
-/** An ordinary exit joins all threads, and so would wait for the merge. Ending it is as safe as a crash. */
+/** An ordinary exit joins all threads, and so would wait for a merge. Ending one is as safe as a crash. */
+export function exitAtOnce(code: number): void {
+  flushLogs();
+  loadKoffi().load(null).func("void _exit(int code)")(code);
+}
+
 export function exitDespite(merge: Promise<void>): void {
-  const exit = (code: number): void => {
-    flushLogs();
-    loadKoffi().load(null).func("void _exit(int code)")(code);
-  };
-  const forget = (): void => void process.off("exit", exit);
-  process.once("exit", exit);
+  const forget = (): void => void process.off("exit", exitAtOnce);
+  process.once("exit", exitAtOnce);
   merge.then(forget, forget);
 }
 

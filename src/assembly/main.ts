@@ -56,7 +56,7 @@ import { buildClientPort } from "./client-port.ts";
 import { refuseCopiedSnapshot } from "./copied-snapshot.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
-import { Engines } from "./engines.ts";
+import { Engines, exitAtOnce } from "./engines.ts";
 import { reuseLargeBlocks } from "./large-blocks.ts";
 import { localAddress } from "./local-address.ts";
 import { MemberFolders } from "./member-folders.ts";
@@ -205,7 +205,10 @@ class ServerProcess {
     });
     handleSignals(
       (signal) => this.#signalled(signal),
-      () => this.#logger.error("received signal; exiting at once", { signal: "quit" }),
+      () => {
+        this.#logger.error("received signal; exiting at once", { signal: "quit" });
+        process.once("exit", exitAtOnce);
+      },
     );
     process.on("uncaughtException", (error) => this.#fatal(error));
     process.on("unhandledRejection", (error) => this.#fatal(errorOf(error)));

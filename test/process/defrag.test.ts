@@ -101,6 +101,26 @@ test("the space is back when defrag returns, online and offline", async () => {
   assert.equal(await hashOf(member), hash);
 });
 
+test("SIGQUIT ends a member while a merge of RocksDB's own hangs", {
+  skip: noSlowDisk(),
+}, async () => {
+  await using dir = await tempDir();
+  const disk = new SlowDisk(dir.path, "rocksdb:low");
+  disk.setDelay(3_600_000);
+  await using member = (await createMembers(quoin, dir.path, 1))[0]!;
+  // Each start turns RocksDB's log into a table, and four of those begin a merge.
+  await until("the merge", async () => {
+    await member.stop("SIGKILL");
+    await restart(member, { env: disk.env });
+    using client = member.client();
+    const { header } = await client.kv.put("key", "value");
+    await client.kv.compact(header?.revision ?? 0, { physical: true });
+    return isMerging(member);
+  });
+  await member.stop("SIGQUIT", 60_000);
+  assert.equal(member.killedBy ?? (await member.ended()), 2);
+});
+
 test("a member serves and ends during a merge that hangs, and its next start frees the space", {
   skip: noSlowDisk(),
 }, async () => {
