@@ -78,9 +78,9 @@ function progress(): string {
 
 function checkLevels(): void {
   const levels = levelsOf(samples);
-  console.log("The lowest value in each third of the run, and the peak:");
+  console.log("The peak, and then the lowest value in each part of the run:");
   for (const { name, lows, peak } of levels) {
-    console.log(name.padEnd(48), ...[...lows, peak].map((it) => it.toFixed(1).padStart(8)));
+    console.log(name.padEnd(48), ...[peak, ...lows].map((it) => it.toFixed(1).padStart(8)));
   }
   assert.deepEqual(
     levels.filter((it) => it.grows).map((it) => it.name),

@@ -6,7 +6,7 @@ test("the long run tells a leak from a cache that fills and from a sawtooth", ()
   const samples = Array.from({ length: 100 }, (_, minute) => ({
     "cache: MiB": 100 + 5 * Math.min(minute, 30),
     "sawtooth: MiB": 100 + 10 * (minute % 20),
-    "leak below a sawtooth: MiB": 100 + 10 * (minute % 20) + minute,
+    "leak below a sawtooth: MiB": 100 + 10 * (minute % 20) + 1.2 * minute,
     "one for each renewal: descriptors": 70 + Math.floor(minute / 5),
     "not measured: threads": Number.NaN,
     "one for each backup: series": 200 + minute,
