@@ -1,8 +1,8 @@
 // The cluster, its schedule, its users and its standby, all with short periods.
 
 import { generateIdentity } from "age-encryption";
-import { apiVersion } from "../../src/operator/types/index.ts";
 import {
+  applySecretsAndUsers,
   Backups,
   createNamespace,
   kubectl,
@@ -25,11 +25,18 @@ export async function startSite(s3: TestS3): Promise<void> {
   await prepareNamespace(cluster.namespace);
   await createNamespace(standby.namespace);
   await allowShortWindow();
-  const identity = await generateIdentity();
+  const secrets = {
+    "root-login": { username: rootUser.name, password: rootUser.password },
+    "backup-key": { identity: await generateIdentity() },
+  };
   const sides = [cluster, standby].map((it) => `${it.namespace}/${it.name}`);
   for (const side of [cluster, standby]) {
     await s3.putSecret(side.namespace);
-    await applySecretsAndUsers(side, identity);
+    await applySecretsAndUsers(side, secrets, {
+      app: { authentication: { type: "Password" }, roles: ["app"] },
+      apiserver: { roles: ["root"] },
+      [`${side.name}-client`]: { authentication: { type: "ExternalCertificate" }, roles: ["root"] },
+    });
     await new Backups(side.namespace, side.name).makeSchedule(schedule, {
       schedule: "* * * * *",
       verify: "Restore",
@@ -52,32 +59,4 @@ async function allowShortWindow(): Promise<void> {
   const path = `/spec/versions/0/schema/openAPIV3Schema${field}/x-kubernetes-validations`;
   const patch = JSON.stringify([{ op: "remove", path }]);
   await kubectl(["patch", "crd", "etcdbackupschedules.quoin.dev", "--type=json", "-p", patch]);
-}
-
-async function applySecretsAndUsers(side: TestCluster, identity: string): Promise<void> {
-  const secret = (name: string, stringData: object): object => ({
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { name },
-    stringData,
-  });
-  const own = (kind: string, name: string, spec: object): object => ({
-    apiVersion,
-    kind,
-    metadata: { name },
-    spec: { clusterRef: { name: side.name }, ...spec },
-  });
-  const items = [
-    secret("root-login", { username: rootUser.name, password: rootUser.password }),
-    secret("backup-key", { identity }),
-    own("EtcdRole", "app", { permissions: [{ access: "ReadWrite", prefix: "" }] }),
-    own("EtcdUser", "app", { authentication: { type: "Password" }, roles: ["app"] }),
-    own("EtcdUser", "apiserver", { roles: ["root"] }),
-    own("EtcdUser", `${side.name}-client`, {
-      authentication: { type: "ExternalCertificate" },
-      roles: ["root"],
-    }),
-  ];
-  const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
-  await kubectl(["-n", side.namespace, "apply", "-f", "-"], list);
 }

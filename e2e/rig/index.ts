@@ -31,5 +31,6 @@ export { installRelease, loadRelease } from "./releases.ts";
 export { RestartRecord } from "./restart-record.ts";
 export { Restores } from "./restores.ts";
 export { TestS3 } from "./s3.ts";
+export { applySecretsAndUsers } from "./users.ts";
 export { useVault } from "./vault.ts";
 export { Writers } from "./writers.ts";

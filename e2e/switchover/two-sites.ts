@@ -7,13 +7,12 @@ import { createInterface } from "node:readline";
 import { generateIdentity } from "age-encryption";
 import { authority, leaf } from "../../rigs/certificates.ts";
 import { TcpProxy } from "../../rigs/tcp-proxy.ts";
-import { apiVersion } from "../../src/operator/types/index.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import {
   type Access,
+  applySecretsAndUsers,
   Backups,
   execute,
-  kubectl,
   kubectlQuoin,
   type TestCluster,
   type TestS3,
@@ -85,7 +84,8 @@ export class TwoSites implements AsyncDisposable {
     this.#address.dialMs = 1000;
   }
 
-  async #applySecretsAndUsers({ namespace, name }: TestCluster, identity: string): Promise<void> {
+  async #applySecretsAndUsers(cluster: TestCluster, identity: string): Promise<void> {
+    const { namespace, name } = cluster;
     const files = ({ cert, key }: Issued): object => ({
       "ca.crt": this.ca.cert,
       "tls.crt": cert,
@@ -100,25 +100,11 @@ export class TwoSites implements AsyncDisposable {
       "app-password": { password: user.password },
       "backup-key": { identity },
     };
-    const own = (kind: string, called: string, spec: object): object => ({
-      ...{ apiVersion, kind, metadata: { name: called } },
-      spec: { clusterRef: { name }, ...spec },
-    });
     const authentication = { type: "Password", passwordSecretRef: { name: "app-password" } };
-    const external = { type: "ExternalCertificate" };
-    const items = [
-      ...Object.entries(secrets).map(([called, stringData]) => ({
-        apiVersion: "v1",
-        kind: "Secret",
-        metadata: { name: called },
-        stringData,
-      })),
-      own("EtcdRole", "app", { permissions: [{ access: "ReadWrite", prefix: "" }] }),
-      own("EtcdUser", user.name, { authentication, roles: ["app"] }),
-      own("EtcdUser", "application", { authentication: external, roles: ["root"] }),
-    ];
-    const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
-    await kubectl(["-n", namespace, "apply", "-f", "-"], list);
+    await applySecretsAndUsers(cluster, secrets, {
+      [user.name]: { authentication, roles: ["app"] },
+      application: { authentication: { type: "ExternalCertificate" }, roles: ["root"] },
+    });
   }
 
   /** The one address of all clients. */
