@@ -69,6 +69,13 @@ async function runPackage(name: string, store: Store, options: Options): Promise
   return { name, tests };
 }
 
+function forgetResults(name: string, tests: RegExp): void {
+  const cwd = folderOf(name);
+  for (const file of fs.globSync("*", { cwd })) {
+    if (tests.test(file.split(".")[0] as string)) fs.rmSync(join(cwd, file), { recursive: true });
+  }
+}
+
 function folderOf(name: string): string {
   return join(out, `package-${name.replaceAll("/", "-")}`);
 }
@@ -91,9 +98,7 @@ async function main(scratch: string, signal: AbortSignal): Promise<number> {
   const names = positionals.length > 0 ? positionals : defaultPackages;
   const [etcd] = (await buildTools(["etcd"])) as [string];
   const bins = { Quoin: await packageQuoin(scratch), etcd };
-  if (!flags.resume) {
-    for (const name of names) fs.rmSync(folderOf(name), { recursive: true, force: true });
-  }
+  if (!flags.resume) for (const name of names) forgetResults(name, pattern);
   const packages: Package[] = [];
   for (const store of stores) {
     for (const [index, name] of names.entries()) {
