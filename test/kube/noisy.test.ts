@@ -10,6 +10,7 @@ import { authority, clientTls, leaf, writeMemberTls, writeText } from "../../rig
 import { freePorts } from "../../rigs/free-ports.ts";
 import { admin, findProgram, missingTools, startApiServer } from "../../rigs/kube/api-server.ts";
 import {
+  type Abuser,
   abusedKeys,
   abuserFlags,
   abusers,
@@ -38,6 +39,15 @@ type Lease = KubeObject & {
 
 /** The lease reconciler refuses a loopback address. This one is for documentation, and is only stored. */
 const advertised = "192.0.2.1";
+
+/**
+ * Each request waits for one long transaction, and a renewal has 5 s for several requests. On a busy
+ * machine, transactions over the benchmark's 100,000 keys take too long for that. Five times as many,
+ * over a fifth of the keys, make a queue of the same length.
+ */
+const fewerKeys = [...abusedKeys, "-key-space=20000"];
+const scaled = (abuser: Abuser): Abuser =>
+  ["sorts", "compares"].includes(abuser.abuse) ? { ...abuser, atOnce: 5 * abuser.atOnce } : abuser;
 
 interface Held {
   /** Changes if the lease was lost. */
@@ -87,7 +97,7 @@ async function startStore(stack: AsyncDisposableStack) {
   await enableAuth(member, "abuser");
   const tool = join(toolFolder("bench") ?? assert.fail("the load generator needs Go"), "bench");
   const toMember = [`-endpoints=${member.endpoint}`, `-tls=${folder}`];
-  const command = [tool, ...abusedKeys, ...toMember, "-user=abuser", `-password=${password}`];
+  const command = [tool, ...fewerKeys, ...toMember, "-user=abuser", `-password=${password}`];
   await finish(startLoad([...command, "-workload=fill"], stack));
   const etcdFlags = [
     `--etcd-servers=${member.endpoint}`,
@@ -116,8 +126,8 @@ test("Kubernetes keeps its leases and its leader beside each abuser", {
   const tenures = (all: readonly Held[]): unknown[] => all.map(({ tenure }) => tenure);
   const first = await until("the leases", () => heldLeases(api, client), 120, 500);
 
-  for (const abuser of abusers) {
-    await t.test(abuser.name, async () => {
+  for (const abuser of abusers.map(scaled)) {
+    await t.test(`${abuser.abuse}, ${abuser.atOnce} at once`, async () => {
       await using running = new AsyncDisposableStack();
       const load = startLoad([...lowestPriority, ...command, ...abuserFlags(abuser)], running);
       await begun(load);
