@@ -17,7 +17,6 @@ import {
   begun,
   enableAuth,
   finish,
-  lowestPriority,
   password,
   startLoad,
 } from "../../rigs/load.ts";
@@ -129,7 +128,7 @@ test("Kubernetes keeps its leases and its leader beside each abuser", {
   for (const abuser of abusers.map(scaled)) {
     await t.test(`${abuser.abuse}, ${abuser.atOnce} at once`, async () => {
       await using running = new AsyncDisposableStack();
-      const load = startLoad([...lowestPriority, ...command, ...abuserFlags(abuser)], running);
+      const load = startLoad([...command, ...abuserFlags(abuser)], running);
       await begun(load);
       // The API server renews every 10 s. So the second renewal began and ended beside the abuser.
       for (let renewals = 0; renewals < 2; renewals++) {
