@@ -68,3 +68,18 @@ test("TimerWheel fires everything once after a long pause, and nothing that was 
   assert.equal(fired, 1000);
   assert.equal(wheel.waiting, 0);
 });
+
+test("TimerWheel sleeps while no deadline is near, and wakes for an earlier one that comes later", (t) => {
+  const clock = handClock();
+  const timers = t.mock.method(clock, "after").mock;
+  const wheel = new TimerWheel(clock);
+  wheel.add(entry(clock.nowMs() + 30_000, () => assert.fail("it is not due")));
+  clock.advance(20_000);
+  assert.equal(timers.callCount(), 1);
+  const onDue = t.mock.fn();
+  wheel.add(entry(clock.nowMs() + 100, onDue));
+  clock.advance(99);
+  assert.equal(onDue.mock.callCount(), 0);
+  clock.advance(20);
+  assert.equal(onDue.mock.callCount(), 1);
+});

@@ -14,13 +14,15 @@ export interface WheelEntry {
   onDue(): void;
 }
 
-/** Each slot is a circular doubly linked list. The wheel ticks only while it has entries. */
+/** Each slot is a circular doubly linked list. The wheel sleeps until the next slot that has had an entry. */
 export class TimerWheel {
   readonly #clock: Clock;
   readonly #slots: WheelEntry[] = Array.from({ length: slotCount }, () => ring());
   #waiting = 0;
   /** The last tick whose slot was looked at. */
   #tick = 0;
+  /** The tick for which the timer is set. */
+  #wakeTick = 0;
   #cancelTick: Cancel | undefined;
 
   constructor(clock: Clock) {
@@ -32,12 +34,10 @@ export class TimerWheel {
   }
 
   add(entry: WheelEntry): void {
-    if (this.#cancelTick === undefined) {
-      this.#tick = Math.floor(this.#clock.nowMs() / tickMs);
-      this.#arm();
-    }
+    if (this.#cancelTick === undefined) this.#tick = Math.floor(this.#clock.nowMs() / tickMs);
     // Rounded up, and never into a slot that this round has passed.
     const tick = Math.max(this.#tick + 1, Math.ceil(entry.deadlineMs / tickMs));
+    if (this.#cancelTick === undefined || tick < this.#wakeTick) this.#wakeAt(tick);
     const head = this.#slots[tick & (slotCount - 1)]!;
     const last = head.wheelPrevious!;
     entry.wheelPrevious = last;
@@ -63,8 +63,19 @@ export class TimerWheel {
     this.#cancelTick = undefined;
   }
 
-  #arm(): void {
-    this.#cancelTick = this.#clock.after(tickMs, () => this.#advance());
+  #wakeAt(tick: number): void {
+    this.#cancelTick?.();
+    this.#wakeTick = tick;
+    const leftMs = Math.max(1, tick * tickMs - this.#clock.nowMs());
+    this.#cancelTick = this.#clock.after(leftMs, () => this.#advance());
+  }
+
+  /** The wheel must have an entry. */
+  #nextUsedTick(): number {
+    for (let tick = this.#tick + 1; ; tick++) {
+      const head = this.#slots[tick & (slotCount - 1)]!;
+      if (head.wheelNext !== head) return tick;
+    }
   }
 
   #advance(): void {
@@ -85,8 +96,8 @@ export class TimerWheel {
       entry.onDue();
     }
     if (this.#cancelTick === undefined) return;
-    this.#cancelTick = undefined;
-    if (this.#waiting > 0) this.#arm();
+    if (this.#waiting > 0) this.#wakeAt(this.#nextUsedTick());
+    else this.close();
   }
 }
 
