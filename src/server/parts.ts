@@ -56,11 +56,6 @@ import { V2Store } from "./v2/index.ts";
 /** How long a lease request waits for committed entries to be applied: etcd's applyTimeout. */
 const applyTimeoutMs = 1000;
 
-/**
- * Without the gate CompactHashCheck, compactions are hashed only up to this many rows, which is
- * cheap (docs/decisions/004-hash-at-a-compacted-revision.md).
- */
-const uncheckedRowsMax = 100_000;
 /** etcd's DefaultDowngradeCheckTime. */
 const defaultDowngradeCheckMs = 5000;
 
@@ -223,7 +218,7 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
     logger,
     measures: parts.measures,
     hashes: parts.hashes,
-    hashedRowsMax: checks?.compactionMs ? Number.POSITIVE_INFINITY : uncheckedRowsMax,
+    hashesAlways: Boolean(checks?.compactionMs),
     compactionBatch: compaction?.batch,
     compactionSleepMs: compaction?.sleepMs,
     onFatal,

@@ -14,6 +14,8 @@ import type { StateMachine } from "./state-machine.ts";
 
 /** At most this many compactions wait to be hashed. Further ones get no hash. */
 const unhashedMax = 10;
+/** Hashing reads the whole history (docs/decisions/004-hash-at-a-compacted-revision.md). */
+const cheapHash = { rows: 100_000, bytes: 32 << 20 };
 /** A compaction of fewer slices reads its rows one by one. */
 const scannedSlicesMin = 8;
 /** How often blocked work is retried. etcd uses 100 ms for watchers. */
@@ -27,8 +29,8 @@ interface UpkeepOptions {
   readonly measures: Measures;
   /** Receives the hashes of compactions. If undefined, none are computed. */
   readonly hashes?: CompactionHashes | undefined;
-  /** A history with more rows is not hashed, because hashing reads all of it. */
-  readonly hashedRowsMax?: number;
+  /** Whether a compaction is hashed however large its history is. */
+  readonly hashesAlways?: boolean;
   /** --compaction-batch-limit: keys per slice. Default: the keys of a turn. */
   readonly compactionBatch?: number | undefined;
   /** --compaction-sleep-interval: the pause after a slice that removed rows. Default: none. */
@@ -60,11 +62,12 @@ export class Upkeep {
 
   /** A compaction was applied. */
   compacted(at: number, previous: number): void {
-    const { hashes, state, hashedRowsMax = Number.POSITIVE_INFINITY } = this.#deps;
+    const { hashes, state, hashesAlways } = this.#deps;
     const rows = state.kv.keyCount + at - Math.max(previous, 0);
+    const isCheap = rows <= cheapHash.rows && state.backend.meta.logicalBytes <= cheapHash.bytes;
     // Releases of etcd 3.5 hash a compaction in different ways. Without a hash, no side compares.
     const isComparable = state.cluster.clusterVersion !== "3.5.0";
-    const isWanted = hashes !== undefined && isComparable && rows <= hashedRowsMax;
+    const isWanted = hashes !== undefined && isComparable && (isCheap || hashesAlways);
     if (isWanted && this.#unhashed.length < unhashedMax) {
       this.#unhashed.push({ at, previous });
     }

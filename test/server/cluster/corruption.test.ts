@@ -72,6 +72,24 @@ test("hashes of compactions agree, and name the minority where they do not", asy
   assert.deepEqual(await accused(members), [follower.id]);
 });
 
+for (const compactionMs of [0, 60_000]) {
+  const how = compactionMs ? "under CompactHashCheck is hashed" : "is not hashed";
+  test(`a compaction of over 32 MiB ${how}`, async () => {
+    await using dir = await tempDir();
+    const checks = { initial: false, periodicMs: 0, compactionMs };
+    await using cluster = new TestCluster(dir.path, { checks });
+    const [member] = (await cluster.form(1)) as [Member];
+    /** A kept hash names the compaction before. */
+    const isHashed = async (mebibytes: number): Promise<boolean> => {
+      for (let i = 0; i < mebibytes; i++) await put(member, "k", "v".repeat(1 << 20));
+      const at = member.kv.revision;
+      await answer((reply) => member.proposals.compact(at, true, reply));
+      return (await member.reads.hashKv(at)).compactRevision < at;
+    };
+    assert.deepEqual([await isHashed(2), await isHashed(32)], [true, compactionMs > 0]);
+  });
+}
+
 test("another cluster at the members' addresses is compared with nobody", async () => {
   await using dir = await tempDir();
   const checks = { initial: true, periodicMs: 20, compactionMs: 20 };
