@@ -1,46 +1,26 @@
-/** Frees the memory of Raft's log after a burst of writes. */
+/** Frees the entries of Raft's log in memory that no follower needs. */
 import type { RawNode } from "../../core/raft/index.ts";
 import { index } from "../../core/types.ts";
-import type { Clock } from "../../ports/index.ts";
 
-interface LogTrimmerOptions {
-  readonly node: Pick<RawNode, "status" | "compactTo">;
-  readonly clock: Pick<Clock, "nowMs">;
+interface LogLimits {
   /** The budget of the log in memory. */
   readonly logBytes: number;
   /** --snapshot-catchup-entries. These always stay. */
   readonly catchupEntries: number;
 }
 
-const periodMs = 2000;
-/** A period with fewer new entries counts as quiet. */
-const quietEntries = 200;
 /** A log below this share of its budget is left alone. */
 const keptShare = 1 / 4;
 
-export class LogTrimmer {
-  readonly #options: LogTrimmerOptions;
-  #checkedMs: number;
-  #checkedIndex = 0;
-
-  constructor(options: LogTrimmerOptions) {
-    this.#options = options;
-    this.#checkedMs = options.clock.nowMs();
-  }
-
-  /** Call this regularly. A leader keeps what a follower can still get from memory. */
-  tick(): void {
-    const { node, clock, logBytes, catchupEntries } = this.#options;
-    const nowMs = clock.nowMs();
-    if (nowMs - this.#checkedMs < periodMs) return;
-    const status = node.status();
-    const isQuiet = status.lastIndex - this.#checkedIndex < quietEntries;
-    this.#checkedMs = nowMs;
-    this.#checkedIndex = status.lastIndex;
-    if (!isQuiet || status.logBytes <= logBytes * keptShare) return;
-    const matches = status.progress.map(({ match }) => match);
-    const needed = matches.filter((match) => match >= status.firstIndex - 1);
-    const to = Math.min(status.applied - catchupEntries, ...needed);
-    if (to >= status.firstIndex) node.compactTo(index(to));
-  }
+/** Call this regularly. A leader keeps what a follower can still get from memory. */
+export function trimLog(
+  node: Pick<RawNode, "logBytes" | "status" | "compactTo">,
+  { logBytes, catchupEntries }: LogLimits,
+): void {
+  if (node.logBytes <= logBytes * keptShare) return;
+  const status = node.status();
+  const matches = status.progress.map(({ match }) => match);
+  const needed = matches.filter((match) => match >= status.firstIndex - 1);
+  const to = Math.min(status.applied - catchupEntries, ...needed);
+  if (to >= status.firstIndex) node.compactTo(index(to));
 }
