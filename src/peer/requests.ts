@@ -9,6 +9,7 @@ import {
 } from "node:http";
 import { request as requestSecurely, Agent as SecureAgent } from "node:https";
 import { isIP } from "node:net";
+import type { ConnectionOptions } from "node:tls";
 import type { ClusterId } from "../core/types.ts";
 import { clusterId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
@@ -170,23 +171,33 @@ export async function* fetchMembers(
 export class PeerAgents {
   readonly plain: Agent;
   readonly #kept: AgentOptions;
-  #secure: SecureAgent | undefined;
+  readonly #secure = new Map<string, SecureAgent>();
 
   constructor(maxSockets: number, idleMs: number) {
     this.#kept = { keepAlive: true, maxSockets, timeout: idleMs };
     this.plain = new Agent(this.#kept);
   }
 
-  /** Made on first use, so that a member without TLS does not load it. */
-  get secure(): SecureAgent {
-    // No session resumption, so that the peer always sees the current certificate.
-    this.#secure ??= new SecureAgent({ ...this.#kept, maxCachedSessions: 0 });
-    return this.#secure;
+  /** Node keeps no connection whose request brings its own check of the certificate. So each name has an agent with that check. */
+  secure(name: string, { checkServerIdentity }: ConnectionOptions): SecureAgent {
+    const known = this.#secure.get(name);
+    if (known !== undefined) return known;
+    for (const [other, { sockets, freeSockets }] of this.#secure) {
+      if (Object.keys({ ...sockets, ...freeSockets }).length === 0) this.#secure.delete(other);
+    }
+    const agent = new SecureAgent({
+      ...this.#kept,
+      ...(checkServerIdentity && { checkServerIdentity }),
+      // No session resumption, so that the peer always sees the current certificate.
+      maxCachedSessions: 0,
+    });
+    this.#secure.set(name, agent);
+    return agent;
   }
 
   destroy(): void {
     this.plain.destroy();
-    this.#secure?.destroy();
+    for (const agent of this.#secure.values()) agent.destroy();
   }
 }
 
@@ -213,7 +224,8 @@ export function startRequest(url: string, path: string, start: RequestStart): Cl
   // Node throws if the server name is an IP address.
   const shown = tls?.dialOptions(name) ?? { servername: isIP(name) === 0 ? name : "" };
   const trust = start.trustAnyone === true ? { rejectUnauthorized: false } : {};
-  return requestSecurely({ ...common, ...shown, ...trust, agent: agents?.secure ?? false });
+  const agent = agents?.secure(name, shown) ?? false;
+  return requestSecurely({ ...common, ...shown, ...trust, agent });
 }
 
 function toAnswer(response: IncomingMessage, body: Uint8Array): PeerResponse {

@@ -313,7 +313,9 @@ export class KubeApi {
     const { ca, cert, key, servername, rejectUnauthorized } = options;
     const identity = [ca, cert, key, servername, rejectUnauthorized].map(String).join("|");
     if (this.#agent?.key !== identity) {
-      const tls = { ca, cert, key, servername, rejectUnauthorized };
+      // Node keeps no connection whose request brings a check that its agent lacks.
+      const { checkServerIdentity } = options;
+      const tls = { ca, cert, key, servername, rejectUnauthorized, checkServerIdentity };
       const given = Object.fromEntries(Object.entries(tls).filter(([, v]) => v !== undefined));
       this.#agent?.agent.destroy();
       this.#agent = { key: identity, agent: new Agent({ keepAlive: true, ...given }) };

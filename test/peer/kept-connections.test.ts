@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import type { TLSSocket } from "node:tls";
+import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { askPeer, PeerAgents } from "../../src/peer/index.ts";
+import { TlsContexts } from "../../src/tls/index.ts";
+import { tempDir } from "../server/rig.ts";
+import { quiet } from "./rig.ts";
+
+test("requests with TLS share a connection, but not across names or a renewal", async (t) => {
+  await using dir = await tempDir();
+  const ca = authority("members");
+  const files = {
+    ...writePair(dir.path, "own", leaf(ca, { commonName: "first" })),
+    trustedCaFile: writeText(dir.path, "ca.crt", ca.cert),
+    ...{ clientCertFile: undefined, clientKeyFile: undefined, crlFile: undefined },
+    ...{ clientCertAuth: true, allowedCns: [], allowedHostnames: [] },
+    ...{ minVersion: "TLSv1.2" as const, maxVersion: undefined, cipherSuites: [] },
+  };
+  const { cert, key } = leaf(ca, { hosts: ["127.0.0.1"] });
+  await using server = createServer({ cert, key, ca: ca.cert, requestCert: true }, (_, response) =>
+    response.end(),
+  );
+  const shown: unknown[] = [];
+  server.on("secureConnection", (it: TLSSocket) => shown.push(it.getPeerCertificate().subject.CN));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const agents = new PeerAgents(1, 60_000);
+  t.after(() => agents.destroy());
+  const tls = new TlsContexts({ files, logger: quiet });
+  const ask = (host = "127.0.0.1"): Promise<unknown> =>
+    askPeer(`https://${host}:${port}`, { path: "/", timeoutMs: 60_000, tls, agents });
+
+  await Promise.all([ask(), ask()]);
+  await ask();
+  assert.deepEqual(shown, ["first"]);
+  writePair(dir.path, "own", leaf(ca, { commonName: "renewed" }));
+  await ask();
+  assert.deepEqual(shown, ["first", "renewed"]);
+  await assert.rejects(ask("localhost"), /failed to verify certificate/);
+});
