@@ -29,6 +29,8 @@ const two32 = 4294967296;
 const maxDepth = 2000;
 const tagMax = 0xffff_ffff;
 const endOfGroup = 4;
+/** Splits and joins an identifier's halves. Each step of BigInt arithmetic would allocate. */
+const idBits = new DataView(new ArrayBuffer(8));
 
 export class Writer {
   readonly bytes: Buffer;
@@ -76,9 +78,8 @@ export class Writer {
 
   /** Writes an id. The last two are cached, since every header has the cluster and member ids. */
   id(value: bigint): void {
-    const known = value === ids[0]?.value ? ids[0] : value === ids[1]?.value ? ids[1] : undefined;
-    const { hi, lo } = known ?? remember(value);
-    this.halves(hi, lo);
+    idBits.setBigUint64(0, value);
+    this.halves(idBits.getUint32(0), idBits.getUint32(4));
   }
 
   /** Writes 64 bits given as two halves. BigInt arithmetic would double the cost of a response. */
@@ -114,23 +115,6 @@ export class Writer {
   }
 }
 
-interface KnownId {
-  readonly value: bigint;
-  readonly hi: number;
-  readonly lo: number;
-}
-
-/** The identifiers written last. */
-const ids: [KnownId | undefined, KnownId | undefined] = [undefined, undefined];
-
-function remember(value: bigint): KnownId {
-  const v = BigInt.asUintN(64, value);
-  const known = { value, hi: Number(v >> 32n), lo: Number(v & 0xffffffffn) };
-  ids[1] = ids[0];
-  ids[0] = known;
-  return known;
-}
-
 /** Encoded length of 64 bits by halves. */
 export const sizeHalves = (hi: number, lo: number): number =>
   hi === 0 ? sizeU32(lo) : Math.ceil((64 - Math.clz32(hi)) / 7);
@@ -156,9 +140,8 @@ export function sizeCounter(value: number): number {
 }
 
 export function sizeId(value: bigint): number {
-  const known = value === ids[0]?.value ? ids[0] : value === ids[1]?.value ? ids[1] : undefined;
-  const { hi, lo } = known ?? remember(value);
-  return sizeHalves(hi, lo);
+  idBits.setBigUint64(0, value);
+  return sizeHalves(idBits.getUint32(0), idBits.getUint32(4));
 }
 
 export const sizeBlob = (value: Uint8Array): number => sizeU32(value.byteLength) + value.byteLength;
@@ -242,8 +225,9 @@ export class Reader {
 
   id(): bigint {
     this.#varint();
-    if (this.#hi === 0) return BigInt(this.#lo);
-    return (BigInt(this.#hi) << 32n) | BigInt(this.#lo);
+    idBits.setUint32(0, this.#hi);
+    idBits.setUint32(4, this.#lo);
+    return idBits.getBigUint64(0);
   }
 
   signedId(): bigint {
