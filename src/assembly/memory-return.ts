@@ -1,6 +1,7 @@
-// Gives freed memory back to the kernel after a burst of work.
+// Collects garbage and gives the freed memory back to the kernel after a burst of work.
 
 import { performance } from "node:perf_hooks";
+import { collectInSteps, exposeCollector } from "../io/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import { loadKoffi } from "./koffi.ts";
@@ -8,8 +9,12 @@ import { loadKoffi } from "./koffi.ts";
 const periodMs = 10_000;
 /** Growth of the resident memory that makes a return worthwhile. */
 const growthBytes = 64 << 20;
-/** V8 frees its buffers up to half a minute after a burst, so one return would come too early. */
-const returnsPerBurst = 5;
+/**
+ * One step for each quiet period. V8 shrinks its young generation only if little was allocated since
+ * the collection before. It releases those pages by itself, about 15 s later.
+ */
+const steps = ["collectYoung", "collectAll", "trim"] as const;
+type Step = (typeof steps)[number];
 /** A period is quiet if the event loop was busy for less than this share of it. */
 const quietShare = 0.2;
 
@@ -17,20 +22,19 @@ const quietShare = 0.2;
 export class ReturnSchedule {
   /** The lowest reading since the last burst. */
   #lowestBytes: number;
-  #returnsLeft = 0;
+  #stepsDone: number = steps.length;
 
   constructor(residentBytes: number) {
     this.#lowestBytes = residentBytes;
   }
 
   /** Call it once a period, with the share of that period in which the event loop was busy. */
-  isDue(residentBytes: number, busyShare: number): boolean {
+  dueStep(residentBytes: number, busyShare: number): Step | undefined {
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
-    if (hasGrown) this.#returnsLeft = returnsPerBurst;
+    const isBusy = busyShare >= quietShare;
+    if (hasGrown || isBusy) this.#stepsDone = 0;
     if (hasGrown || residentBytes < this.#lowestBytes) this.#lowestBytes = residentBytes;
-    if (this.#returnsLeft === 0 || busyShare >= quietShare) return false;
-    this.#returnsLeft--;
-    return true;
+    return isBusy ? undefined : steps[this.#stepsDone++];
   }
 }
 
@@ -48,19 +52,22 @@ export function returnMemoryWhenQuiet(logger: Logger): void {
   const schedule = new ReturnSchedule(process.memoryUsage.rss());
   let before = performance.eventLoopUtilization();
   let trim: (() => void) | undefined;
-  const timer = setInterval(() => {
+  setInterval(() => {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
     before = now;
     try {
-      if (!schedule.isDue(process.memoryUsage.rss(), utilization)) return;
-      // Loading takes as long as a return, so each gets its own turn.
-      if (trim === undefined) trim = loadTrim();
-      else trim();
+      const step = schedule.dueStep(process.memoryUsage.rss(), utilization);
+      if (step === undefined) return;
+      if (step === "collectYoung") exposeCollector()({ type: "minor" });
+      if (step === "collectAll") void collectInSteps();
+      // Loading takes as long as a trim, so it happens at an earlier step.
+      trim ??= loadTrim();
+      if (step === "trim") trim();
     } catch (error) {
       // Reading the resident memory fails while no file descriptor is free.
       if ((error as NodeJS.ErrnoException).syscall !== undefined) return;
-      clearInterval(timer);
+      trim = () => undefined;
       const fields = { error: messageOf(error) };
       logger.info("cannot return freed memory to the kernel; it stays with this process", fields);
     }

@@ -1,6 +1,6 @@
 // Keeps the garbage of RocksDB's reads from piling up.
 
-import { type Collect, exposeCollector } from "../io/index.ts";
+import { exposeCollector } from "../io/index.ts";
 import { garbageCounter } from "../lib/garbage-counter.ts";
 
 /** Finalizing this many buffers takes 5 to 10 ms. */
@@ -13,9 +13,5 @@ const buffersMax = 8000;
  * as slow.
  */
 export function rowGarbageCounter(): (buffers: number) => void {
-  let collect: Collect | undefined;
-  return garbageCounter(buffersMax, () => {
-    collect ??= exposeCollector();
-    collect({ type: "minor" });
-  });
+  return garbageCounter(buffersMax, () => exposeCollector()({ type: "minor" }));
 }

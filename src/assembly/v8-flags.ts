@@ -18,14 +18,19 @@ export function setCollectorFlags(limitBytes = Number.POSITIVE_INFINITY): void {
   // If one chunk of a scan survives a collection, V8 may put all later rows into the old generation.
   // row-garbage.ts then frees nothing, and a full collection runs all finalizers in one turn of 200 ms.
   setFlagsFromString("--no-allocation-site-pretenuring");
+  // Compiled code is discarded with the shapes of its objects, and a quiet member has no object of a
+  // request. V8's memory reducer never keeps such shapes, so memory-return.ts collects in its place.
+  setFlagsFromString("--retain-maps-for-n-gc=1000");
+  setFlagsFromString(`--memory-reducer-delay-ms=${2 ** 31 - 1}`);
 }
 
 /**
- * By default, V8's two optimizing compilers take a function after 400 and 3000 calls. A member with few
- * clients then needs a third more CPU for its first thousands of writes. Call this after the data is
- * loaded, so that code that runs only at the start is not compiled sooner.
+ * By default, V8's two optimizing compilers take a function after 400 and 3000 calls. The first is cheap,
+ * and gives most of the gain. The second takes the cores from requests while a member warms up, so it
+ * gets only the hottest functions. Call this after the data is loaded, so that code that runs only at the
+ * start is not compiled sooner.
  */
 export function setCompilerFlags(): void {
   setFlagsFromString("--invocation-count-for-maglev=100");
-  setFlagsFromString("--invocation-count-for-turbofan=600");
+  setFlagsFromString("--invocation-count-for-turbofan=10000");
 }

@@ -4,10 +4,27 @@ import { setFlagsFromString } from "node:v8";
 
 export type Collect = (options: { readonly type: "minor" | "major" }) => void;
 
+let collect: Collect | undefined;
+
 /** The flag affects only contexts that are made while it is set. */
 export function exposeCollector(): Collect {
+  if (collect !== undefined) return collect;
   setFlagsFromString("--expose-gc");
-  const collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
+  collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
   setFlagsFromString("--no-expose-gc");
   return collect;
+}
+
+/**
+ * Runs a full collection that marks between other work, where `gc()` would stop the thread throughout.
+ * Node starts one only for this measurement. Its warning that the call is experimental is no log line.
+ */
+export function collectInSteps(): Promise<unknown> {
+  const { emitWarning } = process;
+  process.emitWarning = () => undefined;
+  try {
+    return process.getBuiltinModule("node:vm").measureMemory({ execution: "eager" });
+  } finally {
+    process.emitWarning = emitWarning;
+  }
 }

@@ -1,6 +1,6 @@
 /** The Node implementations of src/ports. */
 export { createClock } from "./clock.ts";
-export { type Collect, exposeCollector } from "./collector.ts";
+export { type Collect, collectInSteps, exposeCollector } from "./collector.ts";
 export { createDisk } from "./disk.ts";
 export { noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
 export { HeldFolders } from "./held-folders.ts";

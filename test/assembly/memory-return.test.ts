@@ -5,16 +5,20 @@ import { loadTrim, ReturnSchedule } from "../../src/assembly/memory-return.ts";
 
 const mib = 1 << 20;
 
-test("ReturnSchedule is due in five quiet periods after a growth, and never while busy", () => {
+test("ReturnSchedule takes its steps once after a growth or work, and never while busy", () => {
   const schedule = new ReturnSchedule(80 * mib);
-  const dueIn = (periods: number, residentMib: number, busyShare: number): number =>
-    Array.from({ length: periods }).filter(() => schedule.isDue(residentMib * mib, busyShare))
-      .length;
-  assert.equal(dueIn(20, 120, 0), 0);
-  assert.equal(dueIn(20, 500, 0.9), 0);
-  assert.equal(dueIn(20, 200, 0), 5);
-  assert.equal(dueIn(20, 250, 0), 0);
-  assert.equal(dueIn(20, 300, 0), 5);
+  const dueIn = (periods: number, residentMib: number, busyShare: number): string[] =>
+    Array.from({ length: periods }).flatMap(
+      () => schedule.dueStep(residentMib * mib, busyShare) ?? [],
+    );
+  const all = ["collectYoung", "collectAll", "trim"];
+  assert.deepEqual(dueIn(20, 120, 0), []);
+  assert.deepEqual(dueIn(20, 500, 0.9), []);
+  assert.deepEqual(dueIn(1, 500, 0), ["collectYoung"]);
+  assert.deepEqual(dueIn(1, 500, 0.9), []);
+  assert.deepEqual(dueIn(20, 200, 0), all);
+  assert.deepEqual(dueIn(20, 250, 0), []);
+  assert.deepEqual(dueIn(20, 300, 0), all);
 });
 
 test("loadTrim() returns free memory that lies between blocks in use", () => {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 const flagsUrl = new URL("../../src/assembly/v8-flags.ts", import.meta.url).href;
+const collectorUrl = new URL("../../src/io/collector.ts", import.meta.url).href;
 
 /** Lets rows survive collections, and then asks V8 in which generation it makes the next row. */
 function isNextRowYoung(setUp: string): boolean {
@@ -34,4 +35,33 @@ test("setCollectorFlags() keeps new rows young after earlier ones have survived"
     isNextRowYoung(`(await import(${JSON.stringify(flagsUrl)})).setCollectorFlags()`),
     true,
   );
+});
+
+/** Compiles a function for a shape of which no object is left, and collects as a quiet member does. */
+function isCodeKept(setUp: string): boolean {
+  const script = `
+    const { collectInSteps } = await import(${JSON.stringify(collectorUrl)});
+    ${setUp};
+    class Request { constructor() { this.key = 1; } }
+    const keyOf = (request) => request.key;
+    const serve = () => keyOf(new Request());
+    globalThis.serve = serve;
+    %PrepareFunctionForOptimization(keyOf);
+    serve();
+    %OptimizeFunctionOnNextCall(keyOf);
+    serve();
+    const alive = setInterval(() => undefined, 1000);
+    for (let i = 0; i < 10; i++) await collectInSteps();
+    clearInterval(alive);
+    serve();
+    console.log(%ActiveTierIsTurbofan(keyOf));`;
+  const args = ["--allow-natives-syntax", "--input-type=module", "-e", script];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  assert.equal(stderr, "", "V8 knows every flag, and Node does not warn");
+  return JSON.parse(stdout);
+}
+
+test("setCollectorFlags() keeps compiled code through the collections of a quiet member", () => {
+  assert.equal(isCodeKept(""), false);
+  assert.equal(isCodeKept(`(await import(${JSON.stringify(flagsUrl)})).setCollectorFlags()`), true);
 });
