@@ -45,31 +45,6 @@ test("pings between answers are measurements and never too many", async (t) => {
   assert(!client.frames.some((f) => f.type === 7));
 });
 
-test("grpc-go's ping for the bandwidth is answered after 32 KiB, and a keep-alive at once", async (t) => {
-  const { port } = await start(t, methods);
-  const client = new RawClient(t, port);
-  const ping = frame(6, 0, 0, Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]));
-  const pongs = (): unknown[] => client.frames.filter((f) => f.type === 6).map((f) => f.payload[0]);
-  let id = -1;
-  const echo = async (...sizes: number[]): Promise<void> => {
-    for (const bytes of sizes) {
-      id += 2;
-      client.send(frame(8, 0, 0, Buffer.from([0, 1, 0, 0])));
-      client.request(id, "/t.T/Echo", Buffer.alloc(bytes));
-      await answered(client, id);
-    }
-  };
-  await echo(12_000);
-  client.send(ping, frame(6, 0, 0, Buffer.alloc(8)));
-  await echo(12_000, 1);
-  assert.deepEqual(pongs(), [0]);
-  await echo(12_000, 1);
-  assert.deepEqual(pongs(), [0, 2]);
-  await echo(12_000, 12_000, 12_000);
-  client.send(ping);
-  await client.find("an answer without further data", () => pongs().length === 3);
-});
-
 test("a header block may come in several pieces", async (t) => {
   const { port } = await start(t, methods);
   const client = new RawClient(t, port);

@@ -4,7 +4,6 @@ import { stackOf } from "../../lib/caught.ts";
 import { remoteHostPort } from "../../lib/remote-address.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { Gzip } from "../compression.ts";
-import { BandwidthPings, bandwidthPing } from "../http2/bandwidth-pings.ts";
 import { frameOf, goAwayFrame, settingsFrame } from "../http2/control-frames.ts";
 import { FrameReader } from "../http2/frame-reader.ts";
 import type { FrameWriter } from "../http2/frame-writer.ts";
@@ -96,7 +95,6 @@ export class Connection implements FrameTarget, CallOwner {
   readonly #reader: FrameReader;
   readonly #inbound: Inbound;
   readonly #pings: PingPolicy;
-  readonly #bandwidthPings = new BandwidthPings();
   readonly #window: ReceiveWindow;
   readonly #served: ServerCall[] = [];
   readonly #timers = new Set<Cancel>();
@@ -160,9 +158,6 @@ export class Connection implements FrameTarget, CallOwner {
     const w = this.server.writer;
     if (this.outbox.hasReady) this.#pings.forgive();
     this.outbox.flush(w, this.#served);
-    if (this.#bandwidthPings.release(this.outbox.dataBytes)) {
-      w.append(frameOf(FrameType.ping, Flag.ack, bandwidthPing));
-    }
     if (w.bytes > 0) this.#writer.write(w.take(), w.takeLent());
     for (const call of this.#served) call.maybeDrain();
     this.#served.length = 0;
@@ -309,9 +304,7 @@ export class Connection implements FrameTarget, CallOwner {
 
   /** Answers a ping, and ends the connection if the client pings too often. */
   ping(payload: Uint8Array): void {
-    if (!this.#bandwidthPings.hold(payload, this.outbox.dataBytes)) {
-      this.control(frameOf(FrameType.ping, Flag.ack, payload));
-    }
+    this.control(frameOf(FrameType.ping, Flag.ack, payload));
     if (!this.#pings.accept(this.nowMs, this.streams.size > 0)) {
       this.fatal(ErrorCode.enhanceYourCalm, "too_many_pings");
     }
