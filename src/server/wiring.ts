@@ -5,7 +5,7 @@ import { hexId, noMember, type Term } from "../core/types.ts";
 import { logAlarm } from "./apply/alarms.ts";
 import { leaderLine } from "./log-lines.ts";
 import type { MemberParts } from "./parts.ts";
-import { trimLog } from "./raft/log-trimmer.ts";
+import { LogTrimmer } from "./raft/log-trimmer.ts";
 import { defaultLogBytes } from "./raft/raft-node.ts";
 
 /** A former leader passes on the proposals that still reach it. They get this long to be applied. */
@@ -34,17 +34,19 @@ function keepEngineBehindLog({ state, loop }: MemberParts): void {
 
 function connectLoop(parts: MemberParts): void {
   const { node, options, transport, rounds, leases, snapshots, checkpoints } = parts;
-  const logLimits = {
+  const trimmer = new LogTrimmer({
+    node,
+    clock: parts.ports.clock,
     logBytes: options.raftLogBytes ?? defaultLogBytes,
     catchupEntries: options.snapshotCatchupEntries,
-  };
+  });
   parts.loop.connect({
     transport,
     reads: rounds,
     onTick: (lateMs) => {
       leases.ticked();
       snapshots.tick();
-      trimLog(node, logLimits);
+      trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
       parts.admission.release();

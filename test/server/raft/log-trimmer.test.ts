@@ -2,28 +2,46 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import type { Status } from "../../../src/core/raft/index.ts";
-import { trimLog } from "../../../src/server/raft/log-trimmer.ts";
+import { LogTrimmer } from "../../../src/server/raft/log-trimmer.ts";
 import { memberOptions, put, startMember, tempDir } from "../rig.ts";
 
-/** The indexes that the log is trimmed to. */
-function trimmedTo(logBytes: number, matches: number[] = []): number[] {
+/** The indexes that the log is trimmed to, in a period in which `written` entries are added. */
+function trimmedTo(written: number, logBytes: number, matches: number[] = []): number[] {
   const calls: number[] = [];
   const progress = matches.map((match) => ({ match }));
-  const status = () => ({ firstIndex: 1001, applied: 10_000, progress }) as unknown as Status;
-  const compactTo = (to: number): void => void calls.push(to);
-  trimLog({ logBytes, status, compactTo }, { logBytes: 1000, catchupEntries: 500 });
+  let [nowMs, lastIndex] = [0, 10_000 - written];
+  const status = () => ({ firstIndex: 1001, lastIndex, applied: lastIndex, logBytes, progress });
+  const trimmer = new LogTrimmer({
+    node: {
+      hasPeers: matches.length !== 1,
+      status: () => status() as unknown as Status,
+      compactTo: (to) => void calls.push(to),
+    },
+    clock: { nowMs: () => nowMs },
+    logBytes: 1000,
+    catchupEntries: 500,
+  });
+  for (nowMs of [2000, 3000, 4000]) {
+    trimmer.tick();
+    lastIndex = 10_000;
+  }
   return calls;
 }
 
-test("trimLog keeps the catch-up entries of a large log", () => {
-  assert.deepEqual(trimmedTo(251), [9500]);
-  assert.deepEqual(trimmedTo(250), []);
+test("LogTrimmer keeps the catch-up entries of a large log once writes are rare", () => {
+  assert.deepEqual(trimmedTo(199, 251), [9500]);
+  assert.deepEqual(trimmedTo(200, 251), []);
+  assert.deepEqual(trimmedTo(0, 250), []);
 });
 
-test("trimLog keeps what a follower can still get from memory", () => {
-  assert.deepEqual(trimmedTo(900, [10_000, 3000]), [3000]);
-  assert.deepEqual(trimmedTo(900, [10_000, 1000]), []);
-  assert.deepEqual(trimmedTo(900, [10_000, 999]), [9500]);
+test("LogTrimmer does not wait for quiet on a lone member", () => {
+  assert.deepEqual(trimmedTo(200, 251, [10_000]), [9300, 9500, 9500]);
+});
+
+test("LogTrimmer keeps what a follower can still get from memory", () => {
+  assert.deepEqual(trimmedTo(0, 900, [10_000, 3000]), [3000]);
+  assert.deepEqual(trimmedTo(0, 900, [10_000, 1000]), []);
+  assert.deepEqual(trimmedTo(0, 900, [10_000, 999]), [9500]);
 });
 
 test("a member frees Raft's log after a burst of writes", async () => {
