@@ -10,8 +10,8 @@ const periodMs = 10_000;
 /** Growth of the resident memory that makes a return worthwhile. */
 const growthBytes = 64 << 20;
 /**
- * One step for each quiet period. V8 shrinks its young generation only if little was allocated since
- * the collection before. It releases those pages by itself, about 15 s later.
+ * One step for each quiet period, and each also trims. V8 shrinks its young generation only if little was
+ * allocated since the collection before. It releases those pages by itself, about 15 s later.
  */
 const steps = ["collectYoung", "collectAll", "trim"] as const;
 type Step = (typeof steps)[number];
@@ -60,10 +60,10 @@ export function returnMemoryWhenQuiet(logger: Logger): void {
       const step = schedule.dueStep(process.memoryUsage.rss(), utilization);
       if (step === undefined) return;
       if (step === "collectYoung") exposeCollector()({ type: "minor" });
-      if (step === "collectAll") void collectInSteps();
-      // Loading takes as long as a trim, so it happens at an earlier step.
-      trim ??= loadTrim();
-      if (step === "trim") trim();
+      if (step === "collectAll") collectInSteps().catch(() => undefined);
+      // Loading takes as long as a trim, so each gets its own turn.
+      if (trim === undefined) trim = loadTrim();
+      else trim();
     } catch (error) {
       // Reading the resident memory fails while no file descriptor is free.
       if ((error as NodeJS.ErrnoException).syscall !== undefined) return;
