@@ -76,7 +76,6 @@ export class Writer {
     this.u32(v);
   }
 
-  /** Writes an id. The last two are cached, since every header has the cluster and member ids. */
   id(value: bigint): void {
     idBits.setBigUint64(0, value);
     this.halves(idBits.getUint32(0), idBits.getUint32(4));
