@@ -1,7 +1,7 @@
 /** The released commits, oldest first. Upgrades are tested from the first and from the latest. */
 export const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3"] as const;
 
-/** It writes format 1 of everything (docs/install.md). */
+/** It writes format 1 of everything (docs/upgrade.md). */
 export const firstRelease: string = releases[0];
 export const latestRelease: string = releases.at(-1)!;
 

@@ -187,7 +187,7 @@ export class V2Store {
       const keys = found - Number(view.has(capsKey));
       if (keys === 0) return;
       logger.warn(
-        "v3 keys that begin with sixteen 0xff bytes are hidden; see Reserved keys in docs/install.md",
+        "v3 keys that begin with sixteen 0xff bytes are hidden; see Reserved keys in docs/upgrade.md",
         { keys },
       );
     });
