@@ -1,5 +1,12 @@
 // The start of a single-file program. It runs the Node that build.ts appended to this file, with the
-// appended C and C++ libraries. docs/releasing.md explains why Node cannot start by itself.
+// appended C and C++ libraries. The file that Node's --build-sea makes is not enough:
+//
+// - Node needs libatomic before it runs any JavaScript, and a minimal Debian lacks it. RocksDB needs
+//   glibc 2.34 and the libstdc++ of GCC 12.
+// - Node resets an ignored SIGHUP when it starts, so `nohup etcd` would not survive a logout.
+// - glibc reads the settings that reduce a member's memory use only when the process starts.
+//
+// The file's layout:
 //
 //   launcher | Node | dynamic linker | libraries... | one `struct part` for each | number of parts
 //
