@@ -7,7 +7,7 @@ import { reasonOf } from "./command.ts";
 
 export { capCommands } from "./caps.ts";
 export type { TopCommand } from "./command.ts";
-export { quotaCommands } from "./quotas.ts";
+export { firstQuotaWarning, quotaCommands } from "./quotas.ts";
 export { top } from "./top.ts";
 
 export const capShort = "Limit what a user may take from each member";

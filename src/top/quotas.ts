@@ -17,11 +17,13 @@ type RuleName = Pick<quotapb.Rule, "prefix" | "eachChild">;
 
 const tooOld = "the member has no quotas: it is etcd, or a Quoin before 0.8";
 
+export const firstQuotaWarning =
+  "The first quota ends the live way back to etcd for good, even if it only reports or you remove it. etcd and Quoin before 0.8 can then no longer be members of the cluster or read its archive.";
+
 const set: TopCommand = {
   use: "set PREFIX",
   short: "Give a prefix a quota, or change it",
-  about:
-    "It replaces the prefix's whole quota. After the first quota, even one that only reports, etcd and Quoin before 0.8 can no longer be members of the cluster or read its archive.",
+  about: `${firstQuotaWarning}\nThe command replaces the prefix's whole quota.`,
   examples: [
     ["Limit one prefix", "/shop/ --bytes=100MiB --keys=50000"],
     [

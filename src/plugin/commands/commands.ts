@@ -3,6 +3,7 @@ import type { Example, FlagSpec } from "../../cli/index.ts";
 import {
   capCommands,
   capShort,
+  firstQuotaWarning,
   quotaCommands,
   quotaShort,
   type TopCommand,
@@ -286,6 +287,7 @@ const limiting: readonly PluginCommand[] = [
   {
     use: "quota COMMAND",
     short: quotaShort,
+    about: firstQuotaWarning,
     examples: [
       ["Limit the prefix /shop/", "quota set orders /shop/ --bytes=100MiB"],
       ["Show the quotas and their usage", "quota list orders"],
