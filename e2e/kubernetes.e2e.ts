@@ -1,6 +1,6 @@
 // A real Kubernetes whose API server keeps everything in three members of ours, over mTLS: work for its
 // controllers, while a member is killed with -9 every 20 s and the API server compacts every 15 s. In CI
-// a minute of it; docs/compatibility.md has the figures of five, and of real etcd.
+// a minute of it.
 //
 // By hand, also with real etcd in the members' place:
 //
