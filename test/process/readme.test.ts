@@ -1,4 +1,5 @@
-// Runs the README's commands as they are written. e2e/quickstart.e2e.ts runs those for Kubernetes.
+// Runs the README's commands as they are written.
+// e2e/quickstart.e2e.ts and e2e/readme.e2e.ts run those for Kubernetes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,6 +27,6 @@ test("the README installs the operator with the quickstart's commands", () => {
   }
 });
 
-test("the README's other commands are those of quickstart.e2e.ts and package.test.ts", () => {
-  assert.deepEqual(readme.unusedHeadings(), ["Try it", "The programs"]);
+test("the README's other commands are those of the e2e files and package.test.ts", () => {
+  assert.deepEqual(readme.unusedHeadings(), ["Try it", "A cluster with backups", "The programs"]);
 });

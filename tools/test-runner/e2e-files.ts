@@ -18,7 +18,7 @@ const rounds = [
     names: `backup backup-copy change continuous disaster found-again full-volumes helm hosting
       import-by-hand import-kills import-single import-snapshot import-tls life long-work monitoring
       outside pairs-certificates pairs-open pairs-password platform point-in-time quorum-loss refuse
-      resource-quota restore-sizes scale tls tls-switch users`,
+      readme resource-quota restore-sizes scale tls tls-switch users`,
     hasOwnOperator: true,
   },
   // These have two namespaces or no cluster, and leave the operator alone.
