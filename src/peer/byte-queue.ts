@@ -3,12 +3,8 @@ export class ByteQueue {
   readonly #chunks: Buffer[] = [];
   /** Where the first chunk's unread part begins. */
   #head = 0;
-  #length = 0;
-
   /** Unread bytes. */
-  get length(): number {
-    return this.#length;
-  }
+  #length = 0;
 
   push(chunk: Buffer): void {
     if (chunk.length === 0) return;
@@ -54,11 +50,6 @@ export class ByteQueue {
     }
     const high = b.readUInt32BE(at);
     return high > 0x1fffff ? Number.POSITIVE_INFINITY : high * 4294967296 + b.readUInt32BE(at + 4);
-  }
-
-  /** Everything unread, in one piece. */
-  rest(): Buffer {
-    return this.take(this.#length) as Buffer;
   }
 
   /** Moves on within the first chunk. */

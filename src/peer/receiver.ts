@@ -6,9 +6,8 @@ import { MessageType } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
-import { BodyTooLarge, readAll } from "../ports/index.ts";
+import { BodyTooLarge, readAll, StreamReader } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
-import { ByteQueue } from "./byte-queue.ts";
 import type { StreamKind } from "./frames.ts";
 import {
   checkCompatibility,
@@ -136,10 +135,10 @@ export class Receiver {
     if (!this.#admit("POST", request, response)) return;
     this.#noteSender(request);
     const { metrics, clock, logger, handler } = this.#settings;
-    const body = new SnapshotBody(request);
+    const body = new StreamReader(request[Symbol.asyncIterator](), "unexpected EOF");
     let m: Message;
     try {
-      m = await body.envelope(this.#settings.limits.snapshotMessageBytes);
+      m = await readEnvelope(body, this.#settings.limits.snapshotMessageBytes);
     } catch (e) {
       metrics.receiveFailed(undefined);
       sendError(response, 400, `failed to decode raft message (${messageOf(e)})`);
@@ -160,7 +159,7 @@ export class Receiver {
     try {
       await handler.receiveSnapshot(
         m,
-        body.chunks((n) => metrics.received(m.from, n)),
+        restOf(body, (n) => metrics.received(m.from, n)),
         form,
       );
     } catch (e) {
@@ -225,41 +224,18 @@ export class Receiver {
   }
 }
 
-/** The body of POST /raft/snapshot: a length, a MsgSnap, then the database until the end. */
-class SnapshotBody {
-  readonly #source: AsyncIterator<Buffer>;
-  readonly #queue = new ByteQueue();
+/** The body of POST /raft/snapshot is a length, this MsgSnap, then the database until the end. */
+async function readEnvelope(body: StreamReader, bytesMax: number): Promise<Message> {
+  const size = Number((await body.take(8)).readBigUInt64BE());
+  if (size > bytesMax) throw new Error("rafthttp: error limit exceeded");
+  return raftpb.decodeMessage(await body.take(size));
+}
 
-  constructor(request: IncomingMessage) {
-    this.#source = (request as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
-  }
-
-  async envelope(max: number): Promise<Message> {
-    await this.#fill(8);
-    const size = this.#queue.u64() as number;
-    if (size > max) throw new Error("rafthttp: error limit exceeded");
-    await this.#fill(size);
-    return raftpb.decodeMessage(this.#queue.take(size) as Buffer);
-  }
-
-  async *chunks(count: (bytes: number) => void): AsyncGenerator<Uint8Array> {
-    if (this.#queue.length > 0) {
-      count(this.#queue.length);
-      yield this.#queue.rest();
-    }
-    for (;;) {
-      const next = await this.#source.next();
-      if (next.done === true) return;
-      count(next.value.length);
-      yield next.value;
-    }
-  }
-
-  async #fill(n: number): Promise<void> {
-    while (this.#queue.length < n) {
-      const next = await this.#source.next();
-      if (next.done === true) throw new Error("unexpected EOF");
-      this.#queue.push(next.value);
-    }
+/** Leaves the request open if its reader stops early, so that the sender still gets the error. */
+async function* restOf(body: StreamReader, count: (bytes: number) => void): AsyncGenerator<Buffer> {
+  while (!(await body.isAtEnd())) {
+    const chunk = body.takeArrived();
+    count(chunk.length);
+    yield chunk;
   }
 }

@@ -1,7 +1,7 @@
 // Takes the revisions from a snapshot while it arrives (src/storage/snapshot/DESIGN.md#loading-a-stream).
 
-import { asBuffer, emptyBytes, equalBytes } from "../../lib/bytes.ts";
-import type { File, Row } from "../../ports/index.ts";
+import { equalBytes } from "../../lib/bytes.ts";
+import { type File, type Row, StreamReader } from "../../ports/index.ts";
 import { parseRevisionKey } from "../backend/index.ts";
 import {
   decodeMetaPage,
@@ -28,15 +28,14 @@ export class Arrival {
   readonly name: string;
   /** The pages that `revisions` has taken. */
   readonly taken: TakenLeaves;
-  readonly #chunks: AsyncIterator<Uint8Array>;
-  /** Bytes that have arrived and are not handled yet, and their position in the file. */
-  #ahead: Buffer = asBuffer(emptyBytes);
+  readonly #stream: StreamReader;
+  /** The position in the file of the next unread byte. */
   #at = 0;
   #isAtRevisions = false;
 
   /** The caller must close `chunks` if it does not read them to the end. */
   constructor(chunks: AsyncIterator<Uint8Array>, file: File, name: string) {
-    this.#chunks = chunks;
+    this.#stream = new StreamReader(chunks);
     this.file = file;
     this.name = name;
     this.taken = { ids: [], decoder: new LeafDecoder(name, "key") };
@@ -47,7 +46,7 @@ export class Arrival {
    * its size. Otherwise `revisions` will yield nothing.
    */
   async reachRevisions(): Promise<number | undefined> {
-    const head = await this.#peek(metaPages * pageBytes);
+    const head = await this.#stream.peek(metaPages * pageBytes);
     const root = decodeMetaPage(head)?.root;
     if (root === undefined || !head.equals(encodeHead(root))) return undefined;
     await this.#copy(head);
@@ -70,9 +69,10 @@ export class Arrival {
 
   /** Writes the rest of the stream. `keeps` false only reads it. */
   async finish(keeps = true): Promise<void> {
-    while ((await this.#peek(1)).length > 0) {
-      if (keeps) await this.#copy(this.#ahead);
-      else this.#pass(this.#ahead);
+    while (!(await this.#stream.isAtEnd())) {
+      const bytes = this.#stream.takeArrived();
+      if (keeps) await this.file.write([bytes], this.#at);
+      this.#at += bytes.length;
     }
   }
 
@@ -81,30 +81,17 @@ export class Arrival {
     isWanted: (first: Row) => boolean,
   ): Promise<{ readonly page: Buffer; readonly first: Row } | undefined> {
     for (;;) {
-      const start = await this.#peek(pageBytes);
+      const start = await this.#stream.peek(pageBytes);
       if (start.length < pageBytes) return undefined;
       const { id, flags, overflow } = readPageHeader(start, 0);
       const size = (1 + overflow) * pageBytes;
       if (id !== this.#at / pageBytes || size > heldBytesMax) return undefined;
-      const page = await this.#peek(size);
+      const page = await this.#stream.peek(size);
       if (page.length < size) return undefined;
       const first = flags === PageFlag.leaf ? firstRowOf(page) : undefined;
       if (first !== undefined && isWanted(first)) return { page, first };
       await this.#copy(page);
     }
-  }
-
-  /** Fewer bytes at the end of the stream. */
-  async #peek(length: number): Promise<Buffer> {
-    const parts = this.#ahead.length > 0 ? [this.#ahead] : [];
-    for (let have = this.#ahead.length; have < length; ) {
-      const next = await this.#chunks.next();
-      if (next.done === true) break;
-      parts.push(asBuffer(next.value));
-      have += next.value.length;
-    }
-    this.#ahead = parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
-    return this.#ahead.subarray(0, length);
   }
 
   async #copy(bytes: Buffer): Promise<void> {
@@ -113,7 +100,7 @@ export class Arrival {
   }
 
   #pass({ length }: Buffer): void {
-    this.#ahead = this.#ahead.subarray(length);
+    this.#stream.takeArrived(length);
     this.#at += length;
   }
 }

@@ -1,6 +1,7 @@
 // The messages between the plugin and its Job. See DESIGN.md#in-kubernetes.
 
 import type { Duplex } from "node:stream";
+import { StreamReader } from "../../ports/index.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import type { KeyVersion } from "../past/types.ts";
 
@@ -21,26 +22,24 @@ export function sendFrame(socket: Duplex, message: object): void {
 
 /** Ends with the socket. Throws if a frame is malformed, or larger than `bytesMax`. */
 export async function* framesFrom<T>(socket: Duplex, bytesMax: number): AsyncGenerator<T> {
-  let chunks: Buffer[] = [];
-  let [bytes, wanted] = [0, lengthsBytes];
-  for await (const chunk of socket) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    while (bytes >= wanted) {
-      const all = Buffer.concat(chunks);
-      const jsonEnd = lengthsBytes + all.readUInt32BE(0);
-      const end = jsonEnd + all.readUInt32BE(4);
+  const chunks = socket[Symbol.asyncIterator]();
+  const stream = new StreamReader(chunks);
+  try {
+    for (;;) {
+      const lengths = await stream.peek(lengthsBytes);
+      if (lengths.length < lengthsBytes) return;
+      const jsonEnd = lengthsBytes + lengths.readUInt32BE(0);
+      const end = jsonEnd + lengths.readUInt32BE(4);
       if (end > bytesMax) throw new Error(`a frame has ${end} bytes`);
-      if (end > bytes) {
-        [chunks, wanted] = [[all], end];
-        break;
-      }
-      [chunks, bytes, wanted] = [[all.subarray(end)], bytes - end, lengthsBytes];
-      const fields = JSON.parse(all.toString("utf8", lengthsBytes, jsonEnd));
-      const body = all.subarray(jsonEnd, end);
+      if ((await stream.peek(end)).length < end) return;
+      const frame = stream.takeArrived(end);
+      const fields = JSON.parse(frame.toString("utf8", lengthsBytes, jsonEnd));
+      const body = frame.subarray(jsonEnd);
       if (fields.kind === "bytes") fields.chunk = body;
       else if (body.length > 0) fields.page = rpcpb.decodeRangeResponse(body).kvs;
       yield fields;
     }
+  } finally {
+    await chunks.return?.();
   }
 }
