@@ -12,7 +12,7 @@ import { PeerAgents, startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { PeerStatus, UrlPicker } from "./status.ts";
-import { StreamReader } from "./stream-reader.ts";
+import { MessageStreamReader } from "./stream-reader.ts";
 import { StreamWriter } from "./stream-writer.ts";
 
 /** Callbacks from a Peer to the Transport. */
@@ -33,7 +33,7 @@ export class Peer {
   readonly #pipeline: Pipeline;
   readonly #snapshots: SnapshotSender;
   readonly #writers: Record<StreamKind, StreamWriter>;
-  readonly #readers: Record<StreamKind, StreamReader>;
+  readonly #readers: Record<StreamKind, MessageStreamReader>;
   readonly #events: PeerEvents;
   #cancelProbe: Cancel | undefined;
 
@@ -130,9 +130,9 @@ export class Peer {
     });
   }
 
-  #reader(kind: StreamKind): StreamReader {
+  #reader(kind: StreamKind): MessageStreamReader {
     const fields = { "stream-reader-type": kind, "remote-peer-id": hexId(this.#id) };
-    return new StreamReader(kind, this.#id, this.#settings, {
+    return new MessageStreamReader(kind, this.#id, this.#settings, {
       picker: this.#picker,
       status: this.#status,
       events: {

@@ -20,7 +20,7 @@ import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import type { PeerStatus, UrlPicker } from "./status.ts";
 
-/** Callbacks from a StreamReader to its Peer. */
+/** Callbacks from a MessageStreamReader to its Peer. */
 interface ReaderEvents {
   /** Messages of one chunk, in order. */
   messages(messages: Message[]): void;
@@ -33,7 +33,7 @@ interface ReaderEvents {
   hasDialled(): boolean;
 }
 
-export class StreamReader {
+export class MessageStreamReader {
   readonly #kind: StreamKind;
   readonly #from: MemberId;
   readonly #settings: Settings;
