@@ -51,24 +51,45 @@ const storageText = ({ cluster: { spec } }: Facts): string =>
   `${spec.storage.size} ${spec.storage.storageClassName ?? ""}`.trim();
 
 /**
+ * What happens to volumes that differ from spec.storage.
+ * - undecided: an older operator made the cluster, and no decision is recorded yet. They stay.
+ * - tolerate: they differed at the operator's upgrade. They stay until spec.storage changes.
+ * - replace: their members are replaced.
+ */
+function storagePolicy(f: Facts): "undecided" | "tolerate" | "replace" {
+  const { toleratedStorage: recorded, resilienceDefaults } = f.status;
+  if (recorded === undefined && resilienceDefaults === undefined) return "undecided";
+  return recorded === storageText(f) ? "tolerate" : "replace";
+}
+
+/** The value of status.toleratedStorage that records the policy "replace". */
+const nothingTolerated = "";
+
+/**
  * For status.toleratedStorage. It is first written with the figures, because an older definition
  * drops it, and its absence alone must not cause a write in every reconcile.
  */
 export function toleratedStorage(f: Facts, freshFigures: boolean): string | undefined {
-  const { toleratedStorage: old, resilienceDefaults, observedGeneration, clusterID } = f.status;
-  const differing = f.members.some((m) => !isRemoved(f, m) && differs(f, m));
-  if (old !== undefined) return old === storageText(f) && differing ? old : "";
-  if (resilienceDefaults !== undefined || clusterID === undefined) return undefined;
-  const isSeen = observedGeneration === f.cluster.metadata.generation;
-  if (!differing) return freshFigures ? "" : undefined;
-  return isSeen ? storageText(f) : "";
+  const { status } = f;
+  const anyDiffers = f.members.some((m) => !isRemoved(f, m) && differs(f, m));
+  switch (storagePolicy(f)) {
+    case "replace":
+      // A cluster that began with this policy never gets the field.
+      return status.toleratedStorage === undefined ? undefined : nothingTolerated;
+    case "tolerate":
+      return anyDiffers ? storageText(f) : nothingTolerated;
+    case "undecided": {
+      if (status.clusterID === undefined) return undefined;
+      if (!anyDiffers) return freshFigures ? nothingTolerated : undefined;
+      const hasSpecChanged = status.observedGeneration !== f.cluster.metadata.generation;
+      return hasSpecChanged ? nothingTolerated : storageText(f);
+    }
+  }
 }
 
 /** The voters that have to be replaced for spec.storage. */
 export function misfits(f: Facts): ObservedMember[] {
-  const { toleratedStorage: tolerated, resilienceDefaults } = f.status;
-  const isAsked = (tolerated ?? resilienceDefaults) !== undefined && tolerated !== storageText(f);
-  return isAsked ? f.voters.filter((m) => differs(f, m)) : [];
+  return storagePolicy(f) === "replace" ? f.voters.filter((m) => differs(f, m)) : [];
 }
 
 /** The voters' volumes that are to be replaced by smaller ones. */
@@ -110,6 +131,6 @@ export function sizeProblem(f: Facts): Problem<"SizeRefused"> | undefined {
 
 /** For the message of Degraded=False. */
 export const toleratedHint = (f: Facts): string | undefined =>
-  f.status.toleratedStorage === storageText(f)
+  storagePolicy(f) === "tolerate"
     ? "the volumes have differed from spec.storage since before the operator's upgrade, and are replaced at its next change"
     : undefined;
