@@ -22,10 +22,11 @@ export function retiringVoter(f: Facts): Nominee | undefined {
   if (replacing === undefined) {
     // Surplus members leave by scaling, and missing ones join first.
     if (f.voterCount !== replicas || removing !== undefined) return undefined;
-  } else if (latched === undefined || !isRetirement(replacing)) return undefined;
-  else if (removing === latched.name && f.voterCount > replicas) {
-    // A second operator may be removing it, so no other member must leave in its place.
-    return { member: latched, cause: replacing.cause, what: replacing.message };
+  } else {
+    if (latched === undefined || !isRetirement(replacing)) return undefined;
+    // A second operator may be removing this member, so no other must leave in its place.
+    if (removing === latched.name && f.voterCount > replicas)
+      return { member: latched, cause: replacing.cause, what: replacing.message };
   }
   if (f.voters.some((m) => lossOf(f.cluster, m) !== undefined)) return undefined;
   const sick = sickVoter(f, latched);
@@ -50,11 +51,16 @@ function misfitVoter(f: Facts, latched: ObservedMember | undefined): ObservedMem
   // If the cluster shrinks meanwhile, the zones decide who leaves.
   const mayGoOn = f.status.replacing?.cause === causeStorage && f.voterCount <= f.places;
   if (!(mayBegin || mayGoOn) || isBusyOtherwise(f) || sizeProblem(f)) return undefined;
-  const all = misfits(f).sort((a, b) => Number(a === f.leader) - Number(b === f.leader));
-  return all.find((m) => m === latched) ?? all.find((m) => sicknessOf(f, m)) ?? all[0];
+  const due = misfits(f);
+  if (latched !== undefined && due.includes(latched)) return latched;
+  const leaderLast = due.toSorted((a, b) => Number(a === f.leader) - Number(b === f.leader));
+  return leaderLast.find((m) => sicknessOf(f, m)) ?? leaderLast[0];
 }
 
-/** These need a settled membership, or replace the volumes anyway. A replacement of a member that serves gives way. */
+/**
+ * Hibernation, a switchover and a transition need a settled membership, or replace the volumes
+ * anyway. So they go before the replacement of a member that still serves.
+ */
 function isBusyOtherwise({ cluster, status: { transition } }: Facts): boolean {
   if (cluster.spec.hibernation?.enabled === true || isHandingOver(cluster)) return true;
   return transition !== undefined && isUnderWay(transition);
