@@ -9,9 +9,9 @@ import { type FairJob, FairQueue, usualRunMs } from "./fair-queue.ts";
 import { LogWindow } from "./window.ts";
 import { workMs } from "./work.ts";
 
-/** It drains four times as fast as the applier works, so a slow log can keep the applier 80 % busy. */
+/** Counted work drains four times as fast as the applier works, so a slow log can keep the applier 80 % busy. */
 const workWindow = { size: 4, drainMs: 1 };
-/** It drains more slowly than a usual disk writes. Otherwise it would hold nothing back. */
+/** Bytes drain more slowly than a usual disk writes. Otherwise no write would be held back. */
 const byteWindow = { size: 4 << 20, drainMs: 500 };
 /** A costlier write is charged this much in the queue, or its user's next write could wait beyond its timeout. */
 const costMsMax = 100;
@@ -117,13 +117,13 @@ class Write implements FairJob, ClientWrite {
   readonly costMs: number;
   stage: ClientWrite["stage"] = "waiting";
   next: FairJob | undefined;
-  /** The applier's idle time when it began to wait. */
+  /** The applier's idle time when this write began to wait. */
   sinceIdleMs = 0;
   workMark = 0;
   byteMark = 0;
   readonly #shared: Shared;
   readonly #tab: Tab;
-  /** The keys that it may visit. */
+  /** The number of keys that this write may visit. */
   readonly #keys: number;
 
   constructor(shared: Shared, pending: Pending, tab: Tab) {
@@ -143,7 +143,7 @@ class Write implements FairJob, ClientWrite {
     return this.pending.data.byteLength;
   }
 
-  /** By what is known of its connection now. */
+  /** The work of applying this write, corrected by how its connection's earlier writes turned out. */
   get expectedMs(): number {
     const keysMs = Math.max(0, this.#keys * workMs.key + this.#tab.client.unforeseenMs);
     return workMs.request + this.bytes * workMs.byte + keysMs;
