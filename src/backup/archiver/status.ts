@@ -6,12 +6,38 @@ import { rest } from "../wake.ts";
 import type { LogReader } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
+import type { SegmentWriter } from "./writer.ts";
 
 const gapsMax = 5;
 const problemLengthMax = 1000;
 const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 
 const timeOf = (ms: number): string => new Date(ms).toISOString();
+
+const archivingProblem = (reader: LogReader): string | undefined =>
+  (reader.writer?.problem ?? reader.problem)?.slice(0, problemLengthMax);
+
+/** The writer, once its history has a base from which it can be restored. */
+const restorableWriter = ({ writer }: LogReader, upkeep: Upkeep): SegmentWriter | undefined =>
+  writer?.history.id === upkeep.restorable ? writer : undefined;
+
+function stateOf(reader: LogReader, upkeep: Upkeep): ArchiverStatus["state"] {
+  if (reader.isHandedOver) return "HandedOver";
+  if (archivingProblem(reader) !== undefined)
+    return reader.isUnsupported ? "Unsupported" : "Failing";
+  if (!reader.isConfirmed || upkeep.timeLine === undefined) return "Starting";
+  return restorableWriter(reader, upkeep) === undefined ? "TakingBase" : "Archiving";
+}
+
+/** How far a restore can reach. The upkeep knows that as of its last round, and the writer as of now. */
+function restorableEnd(reader: LogReader, upkeep: Upkeep) {
+  const { timeLine, completeMs } = upkeep;
+  const writer = restorableWriter(reader, upkeep);
+  const revision = writer?.stored.revision || timeLine?.windows.at(-1)?.lastRevision;
+  if (writer !== undefined && writer.stored.endMs > 0)
+    return { revision, time: timeOf(writer.stored.endMs), completeMs: writer.completeMs };
+  return { revision, time: timeLine?.lastRestorableTime, completeMs };
+}
 
 export function statusOf(
   reader: LogReader,
@@ -20,33 +46,20 @@ export function statusOf(
   { unproven, successor }: { [K in "unproven" | "successor"]: ArchiverStatus[K] },
 ): ArchiverStatus {
   const { writer } = reader;
-  const { timeLine } = upkeep;
-  const problem = (writer?.problem ?? reader.problem)?.slice(0, problemLengthMax);
+  const problem = archivingProblem(reader);
   const problems = reader.isHandedOver ? [] : [upkeep.rival, clocks.problem, upkeep.problem];
   const upkeepProblem = problems.filter(Boolean).join(" ");
-  const isRestorable = writer !== undefined && upkeep.restorable === writer.history.id;
-  const state = (): ArchiverStatus["state"] => {
-    if (reader.isHandedOver) return "HandedOver";
-    if (problem !== undefined) return reader.isUnsupported ? "Unsupported" : "Failing";
-    if (!reader.isConfirmed || timeLine === undefined) return "Starting";
-    return isRestorable ? "Archiving" : "TakingBase";
-  };
-  // Once its history has a base, the writer knows a later end than the time line.
-  const lastRevision =
-    (isRestorable && writer.stored.revision) || timeLine?.windows.at(-1)?.lastRevision;
-  const hasStored = isRestorable && writer.stored.endMs > 0;
-  const lastRestorableTime = hasStored ? timeOf(writer.stored.endMs) : timeLine?.lastRestorableTime;
-  const completeMs = hasStored ? writer.completeMs : upkeep.completeMs;
-  const { firstRestorableTime, gaps = [], proven, proofProblem } = timeLine ?? {};
+  const end = restorableEnd(reader, upkeep);
+  const { firstRestorableTime, gaps = [], proven, proofProblem } = upkeep.timeLine ?? {};
   return {
-    state: state(),
+    state: stateOf(reader, upkeep),
     ...(problem && { problem }),
-    // A history that was only found may be another cluster's, and the times are not of it.
+    // Without a writer, a history in the storage may be another cluster's, so none is named.
     ...(writer && { history: upkeep.history ?? writer.history.id }),
     ...(firstRestorableTime && { firstRestorableTime }),
-    ...(lastRestorableTime && { lastRestorableTime }),
-    ...(lastRestorableTime && completeMs !== undefined && { completeTime: timeOf(completeMs) }),
-    ...(lastRevision && { lastRevision }),
+    ...(end.time && { lastRestorableTime: end.time }),
+    ...(end.time && end.completeMs !== undefined && { completeTime: timeOf(end.completeMs) }),
+    ...(end.revision && { lastRevision: end.revision }),
     ...(upkeep.verifiedBaseMs && { verifiedBaseTime: timeOf(upkeep.verifiedBaseMs) }),
     ...(gaps.length > 0 && { gaps: gaps.slice(-gapsMax).reverse() }),
     ...(proven && { proven }),
@@ -69,7 +82,9 @@ export async function logStatus(
     const status = read();
     const { state, problem, history, upkeepProblem, proofProblem, successor } = status;
     const gist = JSON.stringify([state, problem, history, upkeepProblem, proofProblem, successor]);
-    if (gist === last.gist && performance.now() - last.at + pauseMs.min / 2 < everyMs) continue;
+    // Rounds to the nearest pause, so that a timer that fires early does not delay the line.
+    const isDue = performance.now() - last.at + pauseMs.min / 2 >= everyMs;
+    if (gist === last.gist && !isDue) continue;
     last = { gist, at: performance.now() };
     const isWell = (problem ?? upkeepProblem ?? proofProblem ?? successor) === undefined;
     logger[isWell ? "info" : "warn"](archiverStatusMessage, { status });
