@@ -19,7 +19,7 @@ export { type DataDirPorts, readDataDir } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
-export { type Client, Tab } from "./clients/client.ts";
+export { CallAccount, type Client } from "./clients/client.ts";
 export { checkConversion } from "./convert/check.ts";
 export { convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
 export { readDiskBudget } from "./disk-budget.ts";

@@ -379,8 +379,10 @@ function createProposals(parts: LogParts, historyBrake: HistoryBrake): Proposals
     clock: parts.ports.clock,
     state: parts.state,
     pending: parts.pending,
-    submit: (pending, tab) =>
-      tab === undefined ? parts.loop.propose(pending.data) : parts.admission.submit(pending, tab),
+    submit: (pending, account) =>
+      account === undefined
+        ? parts.loop.propose(pending.data)
+        : parts.admission.submit(pending, account),
     withdraw: () => parts.loop.dropProposals((data) => parts.pending.has(data)),
     applyGap: () => parts.node.commitIndex - parts.applier.appliedIndex,
     linearize: (reply, caller) => parts.rounds.wait(reply, caller),

@@ -4,31 +4,31 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
 import { workMs } from "../../src/server/clients/work.ts";
-import { type Client, type Member, Tab } from "../../src/server/index.ts";
+import { CallAccount, type Client, type Member } from "../../src/server/index.ts";
 import { Story } from "./l2/story.ts";
 import type { MemberSwarm } from "./l2/swarm.ts";
 
 type Done = (error: EtcdError | undefined) => void;
-type Request = (member: Member, tab: Tab, done: Done) => void;
+type Request = (member: Member, account: CallAccount, done: Done) => void;
 
-const whoOf = ({ client: { user } }: Tab) => ({ username: user.name, revision: 0 });
+const whoOf = ({ client: { user } }: CallAccount) => ({ username: user.name, revision: 0 });
 
 /** A put whose key is its cost in microseconds. It has as many watchers as take that long. */
 const put =
   (costUs: number, bytes = 0): Request =>
-  ({ proposals }, tab, done) => {
+  ({ proposals }, account, done) => {
     const request = rpcpb.newPutRequest({
       key: Buffer.from(String(costUs)),
       value: Buffer.alloc(bytes),
     });
-    proposals.put(request, rpcpb.encodePutRequest(request), done, whoOf(tab), tab);
+    proposals.put(request, rpcpb.encodePutRequest(request), done, whoOf(account), account);
   };
 
 const listedKeys = 200;
 const entryMs = 100;
 
 /** With `inTurns`, it takes about `entryMs` on each member, which is hundreds of times the first guess. */
-const compareAll: Request = ({ proposals }, tab, done) => {
+const compareAll: Request = ({ proposals }, account, done) => {
   const { CompareResult, CompareTarget } = rpcpb;
   const all = { key: Buffer.from("k"), rangeEnd: Buffer.from("l"), version: 0 as never };
   const compare = rpcpb.newCompare({
@@ -37,14 +37,14 @@ const compareAll: Request = ({ proposals }, tab, done) => {
     result: CompareResult.GREATER,
   });
   const txn = rpcpb.newTxnRequest({ compare: [compare] });
-  proposals.txn(txn, rpcpb.encodeTxnRequest(txn), done, whoOf(tab), tab);
+  proposals.txn(txn, rpcpb.encodeTxnRequest(txn), done, whoOf(account), account);
 };
 /** Each turn of the loop takes a millisecond, and the members work at the same time. */
 const inTurns = { faults: new Set(["turns"] as const) };
 
 const range = (change: Partial<rpcpb.RangeRequest>): Request => {
   const request = rpcpb.newRangeRequest({ key: Buffer.from("k"), ...change });
-  return ({ reads }, tab, done) => reads.range(request, done, tab);
+  return ({ reads }, account, done) => reads.range(request, done, account);
 };
 /** Takes about 100 slices of 2 ms. */
 const list = range({ rangeEnd: Buffer.from("l") });
@@ -116,7 +116,7 @@ class ShareStory extends Story {
     const { actor } = this.host(slot);
     const next = (client: Client): void => {
       const begunUs = world.nowUs;
-      request(this.member(slot), new Tab(client, { ended: false }), (error) => {
+      request(this.member(slot), new CallAccount(client, { ended: false }), (error) => {
         if (error === undefined) score.done++;
         else score.errors.push(error.code);
         score.longestMs = Math.max(score.longestMs, (world.nowUs - begunUs) / 1000);
@@ -254,7 +254,7 @@ test("a write that waits beyond the timeout is refused as never accepted", async
   story.load(1, [client], put(100_000), 1, 1e6);
   for (let i = 0; i < 40; i++)
     await story.call((done) =>
-      put(100_000)(story.member(1), new Tab(client, { ended: false }), done),
+      put(100_000)(story.member(1), new CallAccount(client, { ended: false }), done),
     );
   const before = story.member(1).kv.revision;
   const burst = story.load(1, [client], put(100_000), 200, 1e6);
@@ -285,7 +285,7 @@ test("a user's slow writes hold up neither its later large write nor its other c
   story.load(1, [story.connect(1, "bob")], put(2000), 50);
   for (let i = 0; i < 2; i++)
     await story.call((done) =>
-      put(800_000)(story.member(1), new Tab(slow, { ended: false }), done),
+      put(800_000)(story.member(1), new CallAccount(slow, { ended: false }), done),
     );
   const [small, large] = [
     story.load(1, [quiet], put(30), 1, 1e6),
@@ -308,8 +308,8 @@ test("a pause of the process is no debt of the connection whose write it hits", 
 test("a pause of the process is no debt of the connection whose handler it hits", async () => {
   using story = await ShareStory.of(1);
   let calls = 0;
-  const handle: Request = ({ turns }, tab, done) =>
-    turns.soon(tab, () => {
+  const handle: Request = ({ turns }, account, done) =>
+    turns.soon(account, () => {
       story.w.world.nowUs += ++calls === 500 ? 50_000 : 500;
       done(undefined);
     });
@@ -325,8 +325,8 @@ test("a connection's writes keep their order, whatever their sizes", async () =>
   const client = story.connect(2, "");
   const [sent, applied] = [[900_000, 3, 60_000, 0], [] as unknown[]];
   for (const bytes of sent) {
-    const tab = new Tab(client, { ended: false });
-    put(2, bytes)(story.member(2), tab, (error) => applied.push(error ?? bytes));
+    const account = new CallAccount(client, { ended: false });
+    put(2, bytes)(story.member(2), account, (error) => applied.push(error ?? bytes));
   }
   await story.within(7000, () => applied.length === sent.length);
   assert.deepEqual(applied, sent);
@@ -338,7 +338,7 @@ test("a write whose caller leaves while it waits is never applied", async () => 
   const before = member.kv.revision;
   story.load(1, [client], put(1, 1e6), 5, 1e6);
   const answer = await story.call((done) => {
-    put(1)(member, new Tab(client, call), done);
+    put(1)(member, new CallAccount(client, call), done);
     call.ended = true;
   });
   await story.pass(1000);

@@ -20,9 +20,10 @@ const put = rpcpb.newPutRequest({ key: Buffer.from("k"), value: Buffer.alloc(100
 async function write(story: Story, count: number): Promise<void> {
   const leader = story.member(1);
   for (let i = 0; i < count; i++) {
-    const tab = story.w.shares.tabAt(leader) ?? assert.fail("the write would bypass admission");
+    const account =
+      story.w.shares.accountAt(leader) ?? assert.fail("the write would bypass admission");
     const error = await story.call((reply) =>
-      leader.proposals.put(put, rpcpb.encodePutRequest(put), reply, undefined, tab),
+      leader.proposals.put(put, rpcpb.encodePutRequest(put), reply, undefined, account),
     );
     assert.equal(error, undefined);
   }

@@ -10,7 +10,7 @@ import {
   v2Error,
 } from "../../core/v2store/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
-import { type Caller, Tab } from "../../server/index.ts";
+import { CallAccount, type Caller } from "../../server/index.ts";
 import { type HttpAnswer, peerOf } from "../http/index.ts";
 import { allowMethods, sendError, setKeyHeaders } from "./answers.ts";
 import { addFields, type Form, formBytesMax } from "./form.ts";
@@ -36,13 +36,13 @@ export function keysRoute(
     response.setHeader("X-Etcd-Cluster-Id", clusterId);
     // Escaped dots and slashes pass the router. They are resolved before permissions are checked.
     const key = cleanPath(call.path);
-    const tab = openTab(context, call, key);
+    const account = openAccount(context, call, key);
     const served = (it: KeyRequest): void =>
-      member.turns.now(tab, () => serve(context, it, response));
+      member.turns.now(account, () => serve(context, it, response));
     readForm(call, (form) => {
       const parsed =
         form instanceof Map ? parseKeyRequest(request.method ?? "", keysRoot + key, form) : form;
-      tab.received(key.length + (parsed.kind === "error" ? 0 : valueBytesOf(parsed)));
+      account.received(key.length + (parsed.kind === "error" ? 0 : valueBytesOf(parsed)));
       if (parsed.kind === "error") sendError(response, parsed);
       else if (mayAccess === undefined) served(parsed);
       else {
@@ -65,12 +65,12 @@ export function keysRoute(
 }
 
 /** v2 has its own users, so its clients are counted by address. */
-function openTab({ member: { clients } }: KeysContext, call: V2Call, key: string): Tab {
+function openAccount({ member: { clients } }: KeysContext, call: V2Call, key: string): CallAccount {
   const peer = peerOf(call.request.socket);
   const client = clients.recall(peer, undefined) ?? clients.meet(peer, undefined, "");
-  const tab = new Tab(client, new HttpCaller(call.response));
-  tab.prefix = `/v2/keys${prefixOf(fromLatin1(key)) || "/"}`;
-  return tab;
+  const account = new CallAccount(client, new HttpCaller(call.response));
+  account.prefix = `/v2/keys${prefixOf(fromLatin1(key)) || "/"}`;
+  return account;
 }
 
 function valueBytesOf(request: KeyRequest): number {

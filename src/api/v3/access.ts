@@ -8,7 +8,12 @@ import type { TLSSocket } from "node:tls";
 import type { AuthInfo, AuthResult } from "../../core/auth/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { StreamCall, UnaryCall } from "../../rpc/index.ts";
-import { type Client, type ClientCredentials, type Reply, Tab } from "../../server/index.ts";
+import {
+  CallAccount,
+  type Client,
+  type ClientCredentials,
+  type Reply,
+} from "../../server/index.ts";
 import type { ApiContext } from "./types.ts";
 
 type Call = UnaryCall | StreamCall;
@@ -145,7 +150,8 @@ export const isKnownHere = ({ member: { authority } }: ApiContext, call: Call): 
   !authority.enabled || authority.nameOf(new CallCredentials(call)) !== undefined;
 
 /** Begins to count what a call takes. */
-export const openTab = (ctx: ApiContext, call: Call): Tab => new Tab(clientOf(ctx, call), call);
+export const openAccount = (ctx: ApiContext, call: Call): CallAccount =>
+  new CallAccount(clientOf(ctx, call), call);
 
 function clientOf({ member: { clients, authority } }: ApiContext, call: Call): Client {
   const credential = authority.enabled ? (tokenOf(call) ?? "") : undefined;

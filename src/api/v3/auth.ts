@@ -11,7 +11,7 @@ import {
   type Reply,
   requestTimeoutMs,
 } from "../../server/index.ts";
-import { identify, openTab, requireRootOfCluster } from "./access.ts";
+import { identify, openAccount, requireRootOfCluster } from "./access.ts";
 import { newTokenPrefix } from "./closed-logins.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
@@ -60,7 +60,7 @@ function submit(
         else reply(undefined, answer(applied, currentHeader(ctx)));
       },
       who,
-      openTab(ctx, call),
+      openAccount(ctx, call),
     );
   });
 }

@@ -39,7 +39,7 @@ const capsMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     usagepb.decodeCapsRequest,
-    ({ set }, reply, _bytes, _call, who, tab) => {
+    ({ set }, reply, _bytes, _call, who, account) => {
       const answer: Reply<{ readonly caps: readonly usagepb.Cap[] }> = (error, stored) => {
         if (stored === undefined) reply(error);
         else {
@@ -47,8 +47,8 @@ const capsMethod = (ctx: ApiContext): Method =>
           reply(undefined, usagepb.encodeCapsResponse(response));
         }
       };
-      if (set === undefined) ctx.member.caps.list(answer, tab);
-      else ctx.member.caps.set(set, who, answer, tab);
+      if (set === undefined) ctx.member.caps.list(answer, account);
+      else ctx.member.caps.set(set, who, answer, account);
     },
     { access: "root" },
   );

@@ -17,8 +17,8 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../rpc/index.ts";
-import type { Member, RefusalCause, Tab } from "../../server/index.ts";
-import { type Access, openTab, requireRoot, requireUser } from "./access.ts";
+import type { CallAccount, Member, RefusalCause } from "../../server/index.ts";
+import { type Access, openAccount, requireRoot, requireUser } from "./access.ts";
 import { logSlow, sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -61,7 +61,7 @@ interface UnaryOptions<Request> {
 /**
  * Builds a unary method. It waits for its client's turn, decodes the request, applies etcd's learner and leader checks
  * (v3rpc/interceptor.go), checks `access` and runs `handle`. `who` is set only if `access` required
- * a user. The handler passes `tab` to the server as the caller.
+ * a user. The handler passes `account` to the server as the caller.
  */
 export function unary<Request>(
   ctx: ApiContext,
@@ -72,7 +72,7 @@ export function unary<Request>(
     bytes: Uint8Array,
     call: UnaryCall,
     who: AuthInfo | undefined,
-    tab: Tab,
+    account: CallAccount,
   ) => void,
   options: UnaryOptions<Request>,
 ): Method {
@@ -80,11 +80,16 @@ export function unary<Request>(
     ctx.slowRequestMs ?? Number.POSITIVE_INFINITY,
     ctx.member.options.warningApplyMs ?? Number.POSITIVE_INFINITY,
   );
-  const serve = (bytes: Uint8Array, call: UnaryCall, tab: Tab, beganMs: number): void => {
+  const serve = (
+    bytes: Uint8Array,
+    call: UnaryCall,
+    account: CallAccount,
+    beganMs: number,
+  ): void => {
     const request = decodeOrFail(call, decode, bytes, badRequest);
     const key = request && options.keyOf?.(request);
-    if (key !== undefined) tab.prefix = prefixOf(key, tab.client.prefix);
-    tab.received(bytes.byteLength);
+    if (key !== undefined) account.prefix = prefixOf(key, account.client.prefix);
+    account.received(bytes.byteLength);
     if (request === undefined) return;
     const { member } = ctx;
     if (member.isLearner && options.onLearner?.(request) !== true) {
@@ -95,42 +100,42 @@ export function unary<Request>(
     const reply: Answer = (error, message, result) => {
       const tookMs = ctx.clock.nowMs() - beganMs;
       if (tookMs > slowMs) {
-        const { user } = tab.client.name;
+        const { user } = account.client.name;
         const requestBytes = bytes.byteLength;
         logSlow(ctx, { call, user, tookMs, request, requestBytes, error, message, result });
       }
       if (error !== undefined) fail(call, error);
       else {
-        tab.sent(sizeOf(message));
+        account.sent(sizeOf(message));
         call.respond(message as MessageBytes);
       }
     };
     const { access } = options;
     const asked = typeof access === "string" ? access : access(request);
     if (asked === "own" || !member.authority.enabled) {
-      handle(request, reply, bytes, call, undefined, tab);
+      handle(request, reply, bytes, call, undefined, account);
       return;
     }
     const require = asked === "root" ? requireRoot : requireUser;
-    require(ctx, call, reply, (who) => handle(request, reply, bytes, call, who, tab));
+    require(ctx, call, reply, (who) => handle(request, reply, bytes, call, who, account));
   };
   return {
     kind: "unary",
     handle: (bytes, call) => {
       const beganMs = ctx.clock.nowMs();
-      const tab = openTab(ctx, call);
+      const account = openAccount(ctx, call);
       const size = bytes.byteLength;
       const entered = (kept: Uint8Array | RefusalCause): void => {
         try {
           if (typeof kept === "string") {
-            tab.received(size);
+            account.received(size);
             refuse(ctx, call, kept);
-          } else if (!call.ended) serve(kept, call, tab, beganMs);
+          } else if (!call.ended) serve(kept, call, account, beganMs);
         } catch (error) {
           handlerFailed(ctx.logger, call, error);
         }
       };
-      ctx.member.gate.enter(tab, bytes, options.isCapped === true, entered, beganMs);
+      ctx.member.gate.enter(account, bytes, options.isCapped === true, entered, beganMs);
     },
   };
 }

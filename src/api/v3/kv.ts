@@ -18,12 +18,12 @@ import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb } from "../../proto/index.ts";
 import type { Method, UnaryCall } from "../../rpc/index.ts";
 import {
+  type CallAccount,
   deleteResponse,
   putResponse,
   type Reply,
   rangeResponse,
   runForCaller,
-  type Tab,
   txnResponse,
 } from "../../server/index.ts";
 import { type GuardedRead, guardedRead, identify } from "./access.ts";
@@ -64,7 +64,7 @@ const rangeMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeRangeRequest,
-    (request, reply, _bytes, call, _who, tab) => {
+    (request, reply, _bytes, call, _who, account) => {
       const refused = checkRange(request);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -74,7 +74,7 @@ const rangeMethod = (ctx: ApiContext): Method =>
       const { state, reads } = ctx.member;
       const answer: Reply<RangeResult> = (error, result) => {
         if (error !== undefined || result === undefined) reply(error);
-        else encodeRange(ctx, tab, result, reply);
+        else encodeRange(ctx, account, result, reply);
       };
       const { key, rangeEnd, serializable } = request;
       const read: GuardedRead<RangeResult> = {
@@ -84,7 +84,7 @@ const rangeMethod = (ctx: ApiContext): Method =>
           reads.range(
             local === serializable ? request : { ...request, serializable: local },
             done,
-            tab,
+            account,
           ),
       };
       guardedRead(ctx, call, read, answer);
@@ -96,7 +96,12 @@ const rangeMethod = (ctx: ApiContext): Method =>
 const longKeys = 64;
 
 /** Encodes a range response. A long one is encoded one slice per turn of the event loop. */
-function encodeRange(ctx: ApiContext, tab: Tab, result: RangeResult, reply: Answer): void {
+function encodeRange(
+  ctx: ApiContext,
+  account: CallAccount,
+  result: RangeResult,
+  reply: Answer,
+): void {
   const { kvs, more, count, revision } = result;
   const all = rangeResponse(result, header(ctx, revision));
   if (kvs.length < longKeys && !needTurns(kvs)) {
@@ -107,14 +112,14 @@ function encodeRange(ctx: ApiContext, tab: Tab, result: RangeResult, reply: Answ
   // Concatenated protobuf messages merge, so the bytes equal those of a single encoding.
   const part = { ...all, kvs: [], more: false, count: 0 };
   answer.bytes(rpcpb.encodeEncodedRangeResponse(part));
-  runForCaller(rangeClock(ctx, tab), tab, answer.kvsInTurns(kvs), reply, () => {
+  runForCaller(rangeClock(ctx, account), account, answer.kvsInTurns(kvs), reply, () => {
     answer.bytes(rpcpb.encodeEncodedRangeResponse(rpcpb.newEncodedRangeResponse({ more, count })));
     reply(undefined, answer.end(), result);
   });
 }
 
 /** Shares the turns with long reads, and names them for the metric of the longest turn. */
-function rangeClock({ member }: ApiContext, tab: Tab): Pick<Clock, "soon"> {
+function rangeClock({ member }: ApiContext, account: CallAccount): Pick<Clock, "soon"> {
   const { turns } = member.measures;
   turns?.doing("range");
   return {
@@ -122,18 +127,18 @@ function rangeClock({ member }: ApiContext, tab: Tab): Pick<Clock, "soon"> {
       member.reads.inLine(() => {
         turns?.doing("range");
         f();
-      }, tab),
+      }, account),
   };
 }
 
 function encodeLong(
   ctx: ApiContext,
-  tab: Tab,
+  account: CallAccount,
   result: TxnResult | DeleteResult,
   reply: Answer,
 ): void {
   const turns = encodeInTurns(result, header(ctx, result.revision), nestedHeader);
-  runForCaller(rangeClock(ctx, tab), tab, turns, reply, (message) =>
+  runForCaller(rangeClock(ctx, account), account, turns, reply, (message) =>
     reply(undefined, message, result),
   );
 }
@@ -142,7 +147,7 @@ const putMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodePutRequest,
-    (request, reply, bytes, call, _who, tab) => {
+    (request, reply, bytes, call, _who, account) => {
       const refused = checkPut(request) ?? (isV2Key(request.key) ? "ReservedKey" : undefined);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -156,8 +161,8 @@ const putMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeEncodedPutResponse(putResponse(result, h)), result);
         }
       };
-      if (!authority.enabled) proposals.put(request, bytes, answer, undefined, tab);
-      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who, tab));
+      if (!authority.enabled) proposals.put(request, bytes, answer, undefined, account);
+      else identify(ctx, call, reply, (who) => proposals.put(request, bytes, answer, who, account));
     },
     ofKey,
   );
@@ -166,7 +171,7 @@ const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
   unary(
     ctx,
     rpcpb.decodeDeleteRangeRequest,
-    (request, reply, sent, call, _who, tab) => {
+    (request, reply, sent, call, _who, account) => {
       const refused = checkDeleteRange(request);
       if (refused !== undefined) {
         reply(refusal(refused));
@@ -177,12 +182,12 @@ const deleteRangeMethod = (ctx: ApiContext, isCapped = true): Method =>
         if (result === undefined) reply(error);
         else {
           const response = deleteResponse(result, header(ctx, result.revision));
-          if (isLong(result)) encodeLong(ctx, tab, result, reply);
+          if (isLong(result)) encodeLong(ctx, account, result, reply);
           else reply(undefined, rpcpb.encodeEncodedDeleteRangeResponse(response), result);
         }
       };
       identify(ctx, call, reply, (who) =>
-        ctx.member.proposals.deleteRange(request, bytes, answer, who, tab),
+        ctx.member.proposals.deleteRange(request, bytes, answer, who, account),
       );
     },
     { ...ofKey, isCapped },
@@ -195,12 +200,12 @@ const txnMethod = (ctx: ApiContext, isCapped = true): Method =>
   unary(
     ctx,
     rpcpb.decodeTxnRequest,
-    (request, reply, sent, call, _who, tab) => {
+    (request, reply, sent, call, _who, account) => {
       const { options, state, reads } = ctx.member;
       const check = checkTxnInTurns(request, options.maxTxnOps, checksOfKey * state.keysOfTurn);
-      runForCaller({ soon: (f) => reads.inLine(f, tab) }, tab, check, reply, (refused) => {
+      runForCaller({ soon: (f) => reads.inLine(f, account) }, account, check, reply, (refused) => {
         if (refused !== undefined) reply(refusal(refused));
-        else runTxn(ctx, request, reply, sent, call, tab);
+        else runTxn(ctx, request, reply, sent, call, account);
       });
     },
     { ...ofKey, keyOf: firstKeyOf, isCapped },
@@ -218,7 +223,7 @@ function runTxn(
   reply: Answer,
   sent: Uint8Array,
   call: UnaryCall,
-  tab: Tab,
+  account: CallAccount,
 ): void {
   const hidden = hideV2InTxn(request);
   if (hidden === "refused") {
@@ -230,19 +235,19 @@ function runTxn(
     if (error !== undefined || result === undefined) reply(error);
     else {
       const h = header(ctx, result.revision);
-      if (isLong(result)) encodeLong(ctx, tab, result, reply);
+      if (isLong(result)) encodeLong(ctx, account, result, reply);
       else reply(undefined, rpcpb.encodeEncodedTxnResponse(txnResponse(result, h)), result);
     }
   };
   if (!isTxnReadonly(request)) {
     const bytes = hidden === "changed" ? rpcpb.encodeTxnRequest(request) : sent;
-    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who, tab));
+    identify(ctx, call, reply, (who) => proposals.txn(request, bytes, answer, who, account));
     return;
   }
   const read: GuardedRead<TxnResult> = {
     serializable: isTxnSerializable(request),
     check: (who) => state.auth.checks.txn(who, request),
-    read: (local, done) => reads.readTxn(request, local, done, tab),
+    read: (local, done) => reads.readTxn(request, local, done, account),
   };
   guardedRead(ctx, call, read, answer);
 }
@@ -251,7 +256,7 @@ const compactMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeCompactionRequest,
-    (request, reply, _bytes, _call, _who, tab) => {
+    (request, reply, _bytes, _call, _who, account) => {
       const answer: Reply<CompactResult> = (error, result) => {
         if (result === undefined) reply(error);
         else {
@@ -259,7 +264,7 @@ const compactMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeCompactionResponse({ header: h }));
         }
       };
-      ctx.member.proposals.compact(request.revision, request.physical, answer, tab);
+      ctx.member.proposals.compact(request.revision, request.physical, answer, account);
     },
     { access: "root" },
   );

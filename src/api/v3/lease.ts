@@ -6,7 +6,7 @@ import type { LeaseId } from "../../core/types.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Method, StreamCall } from "../../rpc/index.ts";
 import { type Caller, type Reply, runForCaller } from "../../server/index.ts";
-import { hasChanged, identify, openTab } from "./access.ts";
+import { hasChanged, identify, openAccount } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
 import { type Answer, currentHeader, decodeOrFail, fail, openStream, unary } from "./context.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
@@ -29,7 +29,7 @@ const grantMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseGrantRequest,
-    (request, reply, _bytes, _call, who, tab) => {
+    (request, reply, _bytes, _call, who, account) => {
       const answered: Reply<{ readonly id: LeaseId; readonly ttl: number }> = (error, granted) => {
         if (granted === undefined) reply(error);
         else {
@@ -38,7 +38,7 @@ const grantMethod = (ctx: ApiContext): Method =>
           reply(undefined, rpcpb.encodeLeaseGrantResponse(answer));
         }
       };
-      ctx.member.proposals.leaseGrant(request.id, request.ttl, answered, who, tab);
+      ctx.member.proposals.leaseGrant(request.id, request.ttl, answered, who, account);
     },
     { access: "user", isCapped: true },
   );
@@ -47,7 +47,7 @@ const revokeMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseRevokeRequest,
-    (request, reply, _bytes, _call, who, tab) => {
+    (request, reply, _bytes, _call, who, account) => {
       ctx.member.proposals.leaseRevoke(
         request.id,
         (error) => {
@@ -55,7 +55,7 @@ const revokeMethod = (ctx: ApiContext): Method =>
           else reply(undefined, rpcpb.encodeLeaseRevokeResponse({ header: currentHeader(ctx) }));
         },
         who,
-        tab,
+        account,
       );
     },
     { access: "user" },
@@ -65,7 +65,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeLeaseTimeToLiveRequest,
-    (request, reply, _bytes, call, who, tab) => {
+    (request, reply, _bytes, call, who, account) => {
       const wasEnabled = ctx.member.authority.enabled;
       const refused = request.keys ? refuseKeys(ctx, who, [request.id]) : undefined;
       if (refused !== undefined) {
@@ -82,7 +82,7 @@ const timeToLiveMethod = (ctx: ApiContext): Method =>
           reply(stale);
           return;
         }
-        const answer = (): void => encodeTimeToLive(ctx, tab, request.id, found, reply);
+        const answer = (): void => encodeTimeToLive(ctx, account, request.id, found, reply);
         if (!request.keys || wasEnabled || !ctx.member.authority.enabled) {
           answer();
           return;
@@ -171,7 +171,7 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
   };
   const release = openStream(ctx, call, { onLost, whileOut: true });
   if (release === undefined) return;
-  const tab = openTab(ctx, call);
+  const account = openAccount(ctx, call);
   /** The fast path: renews synchronously if authentication is off and this member can do it. */
   const renewed = (id: LeaseId): boolean => {
     if (ctx.member.authority.enabled) return false;
@@ -219,7 +219,7 @@ function keepAlive(ctx: ApiContext, call: StreamCall): void {
   };
   call.onDrain = () => call.resume();
   call.onMessage = (bytes) => {
-    tab.received(bytes.byteLength);
+    account.received(bytes.byteLength);
     const request = decodeOrFail(call, rpcpb.decodeLeaseKeepAliveRequest, bytes);
     if (request === undefined) {
       release();

@@ -45,7 +45,7 @@ const alarmMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeAlarmRequest,
-    (request, reply, _bytes, _call, _who, tab) => {
+    (request, reply, _bytes, _call, _who, account) => {
       ctx.member.proposals.alarm(
         request,
         (error, result) => {
@@ -55,7 +55,7 @@ const alarmMethod = (ctx: ApiContext): Method =>
             reply(undefined, rpcpb.encodeAlarmResponse(answer));
           }
         },
-        tab,
+        account,
       );
     },
     { access: (r) => (r.action === rpcpb.AlarmAction.GET ? "user" : "root") },

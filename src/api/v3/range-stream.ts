@@ -18,8 +18,8 @@ import {
 import { prefixOf } from "../../core/usage/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb, Writer } from "../../proto/index.ts";
 import { type MessageBytes, type Method, Status, type StreamCall } from "../../rpc/index.ts";
-import type { Reply, Tab } from "../../server/index.ts";
-import { hasChanged, openTab, permitRead } from "./access.ts";
+import type { CallAccount, Reply } from "../../server/index.ts";
+import { hasChanged, openAccount, permitRead } from "./access.ts";
 import { decodeOrFail, fail, header, openStream, refuse } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
 import { LongAnswer, sizeOfKvs } from "./long-answers.ts";
@@ -39,7 +39,7 @@ function open(ctx: ApiContext, call: StreamCall): void {
   const stop = (): void => reading.current?.stop();
   const release = openStream(ctx, call, { onLost: stop });
   if (release === undefined) return;
-  const tab = openTab(ctx, call);
+  const account = openAccount(ctx, call);
   call.onCancel = () => {
     release();
     stop();
@@ -48,19 +48,19 @@ function open(ctx: ApiContext, call: StreamCall): void {
   call.onMessage = (bytes) => {
     call.onMessage = undefined;
     const size = bytes.byteLength;
-    ctx.member.gate.enter(tab, bytes, true, (kept) => {
+    ctx.member.gate.enter(account, bytes, true, (kept) => {
       if (typeof kept !== "string" && !call.ended) serve(kept);
       else {
         release();
-        tab.received(size);
+        account.received(size);
         if (typeof kept === "string") refuse(ctx, call, kept);
       }
     });
   };
   const serve = (bytes: Uint8Array): void => {
     const request = decodeOrFail(call, rpcpb.decodeRangeRequest, bytes);
-    if (request !== undefined) tab.prefix = prefixOf(request.key);
-    tab.received(bytes.byteLength);
+    if (request !== undefined) account.prefix = prefixOf(request.key);
+    account.received(bytes.byteLength);
     if (request === undefined || !check(call, request)) {
       release();
       return;
@@ -68,7 +68,7 @@ function open(ctx: ApiContext, call: StreamCall): void {
     hideV2(request);
     const begin = (request: rpcpb.RangeRequest, who: AuthInfo | undefined): void => {
       if (call.ended) return;
-      reading.current = new Reading(ctx, call, tab, request, release, who);
+      reading.current = new Reading(ctx, call, account, request, release, who);
       reading.current.next();
     };
     if (!ctx.member.authority.enabled) {
@@ -108,7 +108,7 @@ function check(call: StreamCall, request: rpcpb.RangeRequest): boolean {
 class Reading {
   readonly #ctx: ApiContext;
   readonly #call: StreamCall;
-  readonly #tab: Tab;
+  readonly #account: CallAccount;
   readonly #release: () => void;
   /** The user whose permission was checked. */
   readonly #who: AuthInfo | undefined;
@@ -131,14 +131,14 @@ class Reading {
   constructor(
     ctx: ApiContext,
     call: StreamCall,
-    tab: Tab,
+    account: CallAccount,
     request: RangeRequest,
     release: () => void,
     who: AuthInfo | undefined,
   ) {
     this.#ctx = ctx;
     this.#call = call;
-    this.#tab = tab;
+    this.#account = account;
     this.#release = release;
     this.#who = who;
     this.#rest = { ...request, sortTarget: SortTarget.Key };
@@ -171,7 +171,7 @@ class Reading {
       else if (this.#isUnsorted(result)) this.next();
       else this.#piece(result);
     };
-    this.#ctx.member.reads.range({ ...this.#rest, limit }, answered, this.#tab);
+    this.#ctx.member.reads.range({ ...this.#rest, limit }, answered, this.#account);
   }
 
   /** Returns an error if authentication was enabled after this anonymous stream began. */
@@ -213,7 +213,7 @@ class Reading {
     else if (bytes > target * 2) this.#pieceKeys = Math.max(1, this.#pieceKeys >> 1);
     const last = decodeKeyValue(kvs.at(-1) as Uint8Array).key;
     this.#rest = { ...this.#rest, key: Buffer.concat([last, Uint8Array.of(0)]) };
-    this.#tab.sent(bytes);
+    this.#account.sent(bytes);
     const writable = this.#call.send(pieceOf(kvs));
     if (writable) this.#ctx.clock.soon(() => this.next());
   }
@@ -226,7 +226,7 @@ class Reading {
     });
     this.#stopped = true;
     const message = rpcpb.encodeEncodedRangeStreamResponse({ rangeResponse });
-    this.#tab.sent(message.byteLength);
+    this.#account.sent(message.byteLength);
     this.#call.send(message);
     this.#release();
     this.#call.end();

@@ -7,8 +7,8 @@ import { prefixOf } from "../../core/usage/index.ts";
 import { fromLatin1 } from "../../lib/bytes.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
-import type { Tab } from "../../server/index.ts";
-import { identify, openTab } from "./access.ts";
+import type { CallAccount } from "../../server/index.ts";
+import { identify, openAccount } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
 import { hasClosedLogin } from "./closed-logins.ts";
 import { decodeOrFail, header, openStream } from "./context.ts";
@@ -63,7 +63,7 @@ function refusalText({ code, message }: EtcdError): string {
 class WatchSession {
   readonly #ctx: ApiContext;
   readonly #call: StreamCall;
-  readonly #tab: Tab;
+  readonly #account: CallAccount;
   /** The prefix that all its watchers have had, or "" if they differ. Events are counted for it. */
   #prefix: string | undefined;
   readonly #headers = new BulkResponses();
@@ -85,7 +85,7 @@ class WatchSession {
   constructor(ctx: ApiContext, call: StreamCall) {
     this.#ctx = ctx;
     this.#call = call;
-    this.#tab = openTab(ctx, call);
+    this.#account = openAccount(ctx, call);
   }
 
   open(): void {
@@ -99,7 +99,8 @@ class WatchSession {
       onReadable: () => this.#schedule(),
       onWatcher: (key, change) => this.#countWatcher(key, change),
     });
-    call.onMessage = (bytes) => this.#ctx.member.turns.now(this.#tab, () => this.#receive(bytes));
+    call.onMessage = (bytes) =>
+      this.#ctx.member.turns.now(this.#account, () => this.#receive(bytes));
     call.onDrain = () => this.#schedule();
     call.onCancel = () => this.#close();
     // After a half-close, etcd keeps sending events until the client cancels the call.
@@ -111,13 +112,13 @@ class WatchSession {
     if (request === undefined) this.#close();
     else if (this.#ctx.member.state.restoring) this.#requestAfterRestore(request);
     else this.#request(request);
-    this.#tab.received(bytes.byteLength);
+    this.#account.received(bytes.byteLength);
   }
 
   #countWatcher(key: string, change: 1 | -1): void {
     const prefix = prefixOf(fromLatin1(key), this.#prefix);
-    this.#prefix = this.#tab.prefix = (this.#prefix ?? prefix) === prefix ? prefix : "";
-    this.#ctx.member.clients.watching(this.#tab.client, prefix, change);
+    this.#prefix = this.#account.prefix = (this.#prefix ?? prefix) === prefix ? prefix : "";
+    this.#ctx.member.clients.watching(this.#account.client, prefix, change);
   }
 
   #requestAfterRestore(request: rpcpb.WatchRequest): void {
@@ -133,7 +134,7 @@ class WatchSession {
     if (stream === undefined) return;
     if (++this.#requests % requestsOfTurn === 0) {
       this.#pause();
-      this.#ctx.member.turns.soon(this.#tab, () => this.#resume());
+      this.#ctx.member.turns.soon(this.#account, () => this.#resume());
     }
     if (request.createRequest !== undefined) this.#create(stream, request.createRequest);
     else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
@@ -195,7 +196,7 @@ class WatchSession {
   #schedule(): void {
     if (this.#scheduled || this.#stream === undefined) return;
     this.#scheduled = true;
-    this.#ctx.member.turns.soon(this.#tab, () => {
+    this.#ctx.member.turns.soon(this.#account, () => {
       this.#scheduled = false;
       this.#drain();
     });
@@ -247,7 +248,7 @@ class WatchSession {
       bytes += message.byteLength;
       this.#call.send(message);
     }
-    this.#tab.sent(bytes);
+    this.#account.sent(bytes);
     const seconds = (clock.nowMs() - begunMs) / 1000;
     const { measures } = member;
     if (events === 0) measures.watchControl.observe(seconds);
@@ -273,11 +274,11 @@ class WatchSession {
       if (this.#stream === undefined) return;
       member.measures.turns?.doing("watch");
       if (!turns.next().done) {
-        member.reads.inLine(next, this.#tab);
+        member.reads.inLine(next, this.#account);
         return;
       }
       const message = answer.end();
-      this.#tab.sent(sizeOf(message));
+      this.#account.sent(sizeOf(message));
       this.#call.send(message);
       const seconds = (clock.nowMs() - begunMs) / 1000;
       member.measures.events += events.length;

@@ -4,7 +4,7 @@ import type { rpcpb } from "../../proto/index.ts";
 import { leaseBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { ClientWrite, Pending } from "../requests.ts";
-import type { Tab } from "./client.ts";
+import type { CallAccount } from "./client.ts";
 import { type FairJob, FairQueue, usualRunMs } from "./fair-queue.ts";
 import { LogWindow } from "./window.ts";
 import { workMs } from "./work.ts";
@@ -56,8 +56,8 @@ export class Admission {
     };
   }
 
-  submit(pending: Pending, tab: Tab): void {
-    const write = new Write(this.#shared, pending, tab);
+  submit(pending: Pending, account: CallAccount): void {
+    const write = new Write(this.#shared, pending, account);
     pending.write = write;
     if (!this.#deps.isFair) {
       this.#propose(write, 0, 0);
@@ -65,11 +65,11 @@ export class Admission {
     }
     this.release();
     if (this.#hasRoom) {
-      this.#queue.serve(tab.client.log, write.costMs);
+      this.#queue.serve(account.client.log, write.costMs);
       this.#propose(write, write.expectedMs, write.bytes);
     } else {
       write.sinceIdleMs = this.#idleMs;
-      this.#queue.push(tab.client.log, write);
+      this.#queue.push(account.client.log, write);
     }
   }
 
@@ -122,17 +122,17 @@ class Write implements FairJob, ClientWrite {
   workMark = 0;
   byteMark = 0;
   readonly #shared: Shared;
-  readonly #tab: Tab;
+  readonly #account: CallAccount;
   /** The number of keys that this write may visit. */
   readonly #keys: number;
 
-  constructor(shared: Shared, pending: Pending, tab: Tab) {
+  constructor(shared: Shared, pending: Pending, account: CallAccount) {
     this.pending = pending;
     this.#shared = shared;
-    this.#tab = tab;
+    this.#account = account;
     this.#keys = keysOf(pending.request, shared.state);
     this.costMs = Math.min(costMsMax, this.expectedMs);
-    tab.client.writes.add(this.bytes);
+    account.client.writes.add(this.bytes);
   }
 
   get isWanted(): boolean {
@@ -145,7 +145,7 @@ class Write implements FairJob, ClientWrite {
 
   /** The work of applying this write, corrected by how its connection's earlier writes turned out. */
   get expectedMs(): number {
-    const keysMs = Math.max(0, this.#keys * workMs.key + this.#tab.client.unforeseenMs);
+    const keysMs = Math.max(0, this.#keys * workMs.key + this.#account.client.unforeseenMs);
     return workMs.request + this.bytes * workMs.byte + keysMs;
   }
 
@@ -158,15 +158,15 @@ class Write implements FairJob, ClientWrite {
 
   applied(busyMs: number, slices: number): void {
     const { state, before } = this.#shared;
-    const tab = this.#tab;
+    const account = this.#account;
     const leases = state.lessor.count - before.leases;
-    tab.worked(busyMs);
-    tab.visited(this.#keys);
-    tab.grew(writtenBytes(state) - before.bytes + leases * leaseBytes, leases);
+    account.worked(busyMs);
+    account.visited(this.#keys);
+    account.grew(writtenBytes(state) - before.bytes + leases * leaseBytes, leases);
     const unforeseenMs =
       (state.kv.watches.notified - before.events) * workMs.event +
       (slices > 0 ? slices * workMs.slice - this.#keys * workMs.key : 0);
-    tab.client.unforeseenMs += lastWeight * (unforeseenMs - tab.client.unforeseenMs);
+    account.client.unforeseenMs += lastWeight * (unforeseenMs - account.client.unforeseenMs);
     this.end();
   }
 
@@ -175,7 +175,7 @@ class Write implements FairJob, ClientWrite {
     this.stage = "over";
     this.#shared.work.pass(this.workMark);
     this.#shared.bytes.pass(this.byteMark);
-    this.#tab.client.writes.remove(this.bytes);
+    this.#account.client.writes.remove(this.bytes);
   }
 }
 

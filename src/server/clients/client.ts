@@ -1,4 +1,4 @@
-/** Who a request is charged to: a user, one of its connections, and the request's own tab. */
+/** Who a request is charged to: a user, one of its connections, and the request's own account. */
 import { type Figures, hostOf, type Ledger, type RowName } from "../../core/usage/index.ts";
 import type { Caller } from "../caller.ts";
 import { Flow, Group } from "./fair-queue.ts";
@@ -85,7 +85,7 @@ export interface Meter {
 }
 
 /** Counts what one call takes. As a `Caller`, it also tells the server whose share to use. */
-export class Tab implements Caller {
+export class CallAccount implements Caller {
   readonly client: Client;
   prefix = "";
   meter: Meter | undefined;
@@ -155,5 +155,5 @@ export class Tab implements Caller {
 }
 
 /** Undefined for the member's own work. */
-export const tabOf = (caller: Caller | undefined): Tab | undefined =>
-  caller instanceof Tab ? caller : undefined;
+export const accountOf = (caller: Caller | undefined): CallAccount | undefined =>
+  caller instanceof CallAccount ? caller : undefined;

@@ -1,7 +1,7 @@
 /** Where a client's request waits before its handler runs: for its user's cap, and for the main thread. */
 import type { RefusalCause } from "../refusals.ts";
 import type { Caps } from "./caps.ts";
-import type { Tab } from "./client.ts";
+import type { CallAccount } from "./client.ts";
 import { Held, isFullFor } from "./held.ts";
 import type { TurnShare } from "./turn-share.ts";
 
@@ -25,17 +25,17 @@ export class Gate {
    * has delayed the request for the request timeout. `isCapped`: whether caps apply to its method.
    */
   enter(
-    tab: Tab,
+    account: CallAccount,
     request: Uint8Array,
     isCapped: boolean,
     serve: (request: Uint8Array | RefusalCause) => void,
     nowMs?: number,
   ): void {
-    const { client } = tab;
+    const { client } = account;
     const limiter = isCapped ? this.#caps.limiterOf(client.user.name) : undefined;
-    const isDelayed = limiter?.admits(tab) === false;
+    const isDelayed = limiter?.admits(account) === false;
     if (!isDelayed && this.#turns.isFree) {
-      this.#turns.now(tab, () => serve(request), nowMs);
+      this.#turns.now(account, () => serve(request), nowMs);
       return;
     }
     if (isFullFor(client.waiting, this.#waiting, isDelayed ? cappedLimit : limit)) {
@@ -51,13 +51,13 @@ export class Gate {
     client.waiting.add(bytes);
     this.#waiting.add(bytes);
     if (!isDelayed) {
-      this.#turns.soon(tab, () => end(request));
+      this.#turns.soon(account, () => end(request));
       return;
     }
     // A view would retain the whole read of the socket for seconds.
     const copy = new Uint8Array(request);
-    limiter?.delay(tab, (isServed) =>
-      isServed ? this.#turns.soon(tab, () => end(copy)) : end("OverCap"),
+    limiter?.delay(account, (isServed) =>
+      isServed ? this.#turns.soon(account, () => end(copy)) : end("OverCap"),
     );
   }
 }

@@ -1,7 +1,7 @@
 /** Holds one user to its cap on this member (DESIGN.md#caps). */
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { usagepb } from "../../proto/index.ts";
-import type { Meter, Tab } from "./client.ts";
+import type { CallAccount, Meter } from "./client.ts";
 import { type FairJob, FairQueue } from "./fair-queue.ts";
 
 const limits = ["requests", "bytes", "busyMs"] as const;
@@ -16,7 +16,7 @@ const debtSecondsMax = 3;
 const pollMs = 5;
 
 interface Delayed extends FairJob {
-  readonly tab: Tab;
+  readonly account: CallAccount;
   readonly sinceMs: number;
   /** With false, the request has waited too long, or its caller has left. */
   readonly resume: (isServed: boolean) => void;
@@ -32,7 +32,7 @@ export class Limiter implements Meter {
   #filledMs = Number.NEGATIVE_INFINITY;
   readonly #recent: Amounts = { requests: 0, bytes: 0, busyMs: 0 };
   /** Requests under way count with the mean cost. Otherwise a burst would pass before its cost shows. */
-  readonly #open = new Set<Tab>();
+  readonly #open = new Set<CallAccount>();
   #cancel: Cancel | undefined;
   #warnAtMs = 0;
 
@@ -52,19 +52,25 @@ export class Limiter implements Meter {
   }
 
   /** Whether a request may begin now. Otherwise call `delay`. */
-  admits(tab: Tab): boolean {
+  admits(account: CallAccount): boolean {
     if (this.#queue.isEmpty && this.#waitMs() <= 0) {
-      this.#begin(tab);
+      this.#begin(account);
       return true;
     }
-    tab.wasOverCap();
+    account.wasOverCap();
     this.#warn();
     return this.#cap.reportOnly;
   }
 
-  delay(tab: Tab, resume: Delayed["resume"]): void {
+  delay(account: CallAccount, resume: Delayed["resume"]): void {
     const sinceMs = this.#clock.nowMs();
-    this.#queue.push(tab.client.capped, { tab, resume, sinceMs, costMs: 1, next: undefined });
+    this.#queue.push(account.client.capped, {
+      account,
+      resume,
+      sinceMs,
+      costMs: 1,
+      next: undefined,
+    });
     if (this.#cancel === undefined) this.#cancel = this.#clock.after(0, () => this.#release());
   }
 
@@ -77,7 +83,7 @@ export class Limiter implements Meter {
 
   /** Ends the requests that have waited since `beforeMs` or longer, and those without a caller. */
   expire(beforeMs: number): void {
-    const over = this.#queue.remove(({ tab, sinceMs }) => tab.ended || sinceMs <= beforeMs);
+    const over = this.#queue.remove(({ account, sinceMs }) => account.ended || sinceMs <= beforeMs);
     for (const { resume } of over) resume(false);
     this.#dropEnded();
     if (!this.#queue.isEmpty) return;
@@ -85,9 +91,9 @@ export class Limiter implements Meter {
     this.#cancel = undefined;
   }
 
-  #begin(tab: Tab): void {
-    tab.meter = this;
-    if (this.#cap.bytes + this.#cap.busyMs > 0) this.#open.add(tab);
+  #begin(account: CallAccount): void {
+    account.meter = this;
+    if (this.#cap.bytes + this.#cap.busyMs > 0) this.#open.add(account);
     this.#left.requests--;
     if (++this.#recent.requests < 2 * meanRequests) return;
     for (const limit of limits) this.#recent[limit] /= 2;
@@ -129,7 +135,7 @@ export class Limiter implements Meter {
   }
 
   #dropEnded(): void {
-    for (const tab of this.#open) if (tab.ended) this.#open.delete(tab);
+    for (const account of this.#open) if (account.ended) this.#open.delete(account);
   }
 
   #release(): void {
@@ -141,9 +147,9 @@ export class Limiter implements Meter {
         this.#cancel = this.#clock.after(waitMs, () => this.#release());
         return;
       }
-      const { tab, resume } = this.#queue.take(1);
-      if (!tab.ended) this.#begin(tab);
-      resume(!tab.ended);
+      const { account, resume } = this.#queue.take(1);
+      if (!account.ended) this.#begin(account);
+      resume(!account.ended);
     }
   }
 

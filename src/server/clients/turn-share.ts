@@ -3,7 +3,7 @@
  * work decides who is next.
  */
 import type { Clock } from "../../ports/index.ts";
-import type { Tab } from "./client.ts";
+import type { CallAccount } from "./client.ts";
 import { type FairJob, FairQueue, Flow, Group, usualRunMs } from "./fair-queue.ts";
 import { workMs } from "./work.ts";
 
@@ -12,7 +12,7 @@ const defaultTurnMs = 4;
 
 interface Work extends FairJob {
   readonly flow: Flow;
-  readonly tab: Tab | undefined;
+  readonly account: CallAccount | undefined;
   readonly run: () => void;
   /** It does not run in this round of the queue. */
   readonly afterRound: number;
@@ -44,39 +44,39 @@ export class TurnShare {
     );
   }
 
-  /** Runs a small piece of work now, or when it is the client's turn. Without a tab, it never waits. */
-  run(tab: Tab | undefined, work: () => void): void {
-    if (tab === undefined) work();
-    else if (this.isFree) this.now(tab, work);
-    else this.soon(tab, work);
+  /** Runs a small piece of work now, or when it is the client's turn. Without an account, it never waits. */
+  run(account: CallAccount | undefined, work: () => void): void {
+    if (account === undefined) work();
+    else if (this.isFree) this.now(account, work);
+    else this.soon(account, work);
   }
 
   /** Runs work that cannot wait, and charges it. `nowMs` saves reading the clock. */
-  now(tab: Tab, work: () => void, nowMs?: number): void {
+  now(account: CallAccount, work: () => void, nowMs?: number): void {
     if (this.#isRunning) {
       work();
       return;
     }
-    const { countedMs } = tab;
-    const tookMs = this.#measure(tab, work, nowMs ?? this.#clock.nowMs());
+    const { countedMs } = account;
+    const tookMs = this.#measure(account, work, nowMs ?? this.#clock.nowMs());
     if (!this.#isFair) return;
     this.#directMs += Math.max(tookMs, workMs.request);
     // A round begins the count anew. A turn with little work does without one.
     if (this.#directMs >= this.#turnMs / 4) this.#schedule();
     // Work that nobody else waited for is no debt.
     if (this.#queue.isEmpty) return;
-    this.#queue.correct(tab.client.short, workMs.request + tab.countedMs - countedMs);
+    this.#queue.correct(account.client.short, workMs.request + account.countedMs - countedMs);
   }
 
   /** Like `run`, but never before this call returns. */
-  soon(tab: Tab, run: () => void): void {
+  soon(account: CallAccount, run: () => void): void {
     if (!this.#isFair) {
-      this.#clock.soon(() => this.run(tab, run));
+      this.#clock.soon(() => this.run(account, run));
       return;
     }
-    const flow = tab.client.short;
+    const flow = account.client.short;
     const costMs = workMs.request;
-    this.#queue.push(flow, { flow, tab, run, costMs, afterRound: 0, next: undefined });
+    this.#queue.push(flow, { flow, account, run, costMs, afterRound: 0, next: undefined });
     this.#schedule();
   }
 
@@ -84,10 +84,10 @@ export class TurnShare {
    * Runs a slice of long work in a later turn. Work that `hasBegun` goes before its client's other long
    * work, so that requests finish one after another.
    */
-  slice(tab: Tab | undefined, run: () => void, hasBegun: boolean): void {
-    const flow = (this.#isFair ? tab?.client.long : undefined) ?? this.#common;
+  slice(account: CallAccount | undefined, run: () => void, hasBegun: boolean): void {
+    const flow = (this.#isFair ? account?.client.long : undefined) ?? this.#common;
     const costMs = workMs.slice;
-    const work = { flow, tab, run, costMs, afterRound: this.#round, next: undefined };
+    const work = { flow, account, run, costMs, afterRound: this.#round, next: undefined };
     if (hasBegun && flow !== this.#common) this.#queue.pushFirst(flow, work);
     else this.#queue.push(flow, work);
     this.#schedule();
@@ -95,7 +95,7 @@ export class TurnShare {
 
   /** Runs the work of callers that have left. It ends itself, and releases what it holds. */
   sweep(): void {
-    for (const { run } of this.#queue.remove(({ tab }) => tab?.ended === true)) run();
+    for (const { run } of this.#queue.remove(({ account }) => account?.ended === true)) run();
   }
 
   #schedule(): void {
@@ -113,11 +113,11 @@ export class TurnShare {
       const work = queue.head;
       if (work === undefined || work.afterRound === round) break;
       queue.take(work.costMs);
-      const { tab, flow } = work;
-      const countedMs = tab?.countedMs ?? 0;
-      const tookMs = this.#measure(tab, work.run, nowMs);
+      const { account, flow } = work;
+      const countedMs = account?.countedMs ?? 0;
+      const tookMs = this.#measure(account, work.run, nowMs);
       // Long work has paid for its keys and bytes by its slices.
-      if (flow === tab?.client.short) queue.correct(flow, tab.countedMs - countedMs);
+      if (flow === account?.client.short) queue.correct(flow, account.countedMs - countedMs);
       spentMs += Math.max(tookMs, work.costMs);
       nowMs += tookMs;
     }
@@ -127,7 +127,7 @@ export class TurnShare {
     if (!queue.isEmpty) this.#schedule();
   }
 
-  #measure(tab: Tab | undefined, work: () => void, begunMs: number): number {
+  #measure(account: CallAccount | undefined, work: () => void, begunMs: number): number {
     this.#isRunning = true;
     try {
       work();
@@ -135,7 +135,7 @@ export class TurnShare {
       this.#isRunning = false;
     }
     const tookMs = this.#clock.nowMs() - begunMs;
-    tab?.worked(tookMs);
+    account?.worked(tookMs);
     return tookMs;
   }
 }

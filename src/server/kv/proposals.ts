@@ -12,7 +12,7 @@ import { authCostBytes, costBytes } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { AuthApplied } from "../auth/index.ts";
 import type { Caller } from "../caller.ts";
-import { type Tab, tabOf } from "../clients/client.ts";
+import { accountOf, type CallAccount } from "../clients/client.ts";
 import { type Holding, isFullFor } from "../clients/held.ts";
 import { type MemberOptions, requestTimeoutMs } from "../options.ts";
 import type { RefusalCause, Refusals } from "../refusals.ts";
@@ -38,8 +38,8 @@ interface ProposalsOptions {
   readonly space: SpaceAccount;
   readonly historyBrake: HistoryBrake;
   readonly refusals: Refusals;
-  /** Gives the entry to Raft at the end of this turn, or when it is the turn of the tab's client. */
-  readonly submit: (pending: Pending, tab: Tab | undefined) => void;
+  /** Gives the entry to Raft at the end of this turn, or when it is the turn of the account's client. */
+  readonly submit: (pending: Pending, account: CallAccount | undefined) => void;
   /** Drops queued entries that are no longer in `pending` and have not reached Raft. */
   readonly withdraw: () => void;
   /** Committed entries that are not applied here. */
@@ -233,9 +233,9 @@ export class Proposals {
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
-    const tab = tabOf(caller);
-    const pending = this.#register(request, reply, false, who, tab, field, encoded);
-    if (pending !== undefined) this.#deps.submit(pending, tab);
+    const account = accountOf(caller);
+    const pending = this.#register(request, reply, false, who, account, field, encoded);
+    if (pending !== undefined) this.#deps.submit(pending, account);
     return pending;
   }
 
@@ -248,14 +248,14 @@ export class Proposals {
     reply: Reply<T>,
     isLeaders: boolean,
     who?: AuthInfo,
-    tab?: Tab,
+    account?: CallAccount,
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
     const { options, clock, pending, historyBrake } = this.#deps;
     const answer = isLeaders ? reply : historyBrake.admit(request, who, reply);
     if (answer === undefined) return this.#refuse("NoRoomForTenant", reply);
-    const cause = this.#causeToRefuse(request, who, tab);
+    const cause = this.#causeToRefuse(request, who, account);
     if (cause !== undefined) return this.#refuse(cause, answer);
     const expiresMs = clock.nowMs() + requestTimeoutMs(options);
     const entry =
@@ -270,7 +270,7 @@ export class Proposals {
   #causeToRefuse(
     r: rpcpb.InternalRaftRequest,
     who?: AuthInfo,
-    tab?: Tab,
+    account?: CallAccount,
   ): RefusalCause | undefined {
     const { options, state, space, pending, applyGap } = this.#deps;
     const { store } = state.auth;
@@ -281,10 +281,10 @@ export class Proposals {
     if (space.exceedsQuota(cost)) return "NoSpace";
     const isFirst = options.prioritizesRevocations === true && r.leaseRevoke !== undefined;
     // The flood of one connection must not get the others refused.
-    const othersWrites = pending.count - (tab?.client.writes.count ?? 0);
+    const othersWrites = pending.count - (account?.client.writes.count ?? 0);
     if (applyGap() - othersWrites > (isFirst ? priorityGapLimit : applyGapLimit))
       return "ApplyBehind";
-    return isFullFor(tab?.client.writes, pending, this.#pendingLimit)
+    return isFullFor(account?.client.writes, pending, this.#pendingLimit)
       ? "WriteQueueFull"
       : undefined;
   }

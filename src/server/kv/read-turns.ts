@@ -10,7 +10,7 @@ import { etcdError } from "../apply/core-errors.ts";
 import { RowHold } from "../apply/row-hold.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
-import { type Tab, tabOf } from "../clients/client.ts";
+import { accountOf, type CallAccount } from "../clients/client.ts";
 import type { TurnShare } from "../clients/turn-share.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
@@ -82,7 +82,7 @@ class Reading<T extends OpResult> {
   readonly #clock: Clock;
   readonly #fetches: Set<ValueFetch>;
   readonly #turns: TurnShare;
-  readonly #tab: Tab | undefined;
+  readonly #account: CallAccount | undefined;
   readonly #measures: Measures;
   readonly #begin: () => Attempt<T>;
   readonly #reply: Reply<T>;
@@ -100,7 +100,7 @@ class Reading<T extends OpResult> {
     this.#clock = deps.clock;
     this.#fetches = fetches;
     this.#turns = deps.turns;
-    this.#tab = tabOf(caller);
+    this.#account = accountOf(caller);
     this.#measures = deps.measures;
     this.#begin = begin;
     this.#reply = reply;
@@ -108,7 +108,7 @@ class Reading<T extends OpResult> {
   }
 
   start(): void {
-    this.#turns.run(this.#tab, () => this.#attempt());
+    this.#turns.run(this.#account, () => this.#attempt());
   }
 
   #attempt(): void {
@@ -128,7 +128,7 @@ class Reading<T extends OpResult> {
     const outcome = this.#begin();
     if ("next" in outcome) {
       const { backend } = this.#state;
-      this.#turns.slice(this.#tab, () => this.#goOn(outcome, backend), false);
+      this.#turns.slice(this.#account, () => this.#goOn(outcome, backend), false);
     } else if (outcome.kind === "missing") this.#fetch(outcome as Missing, () => this.start());
     else this.#end(outcome as T | MvccError);
   }
@@ -147,7 +147,8 @@ class Reading<T extends OpResult> {
     }
     this.#measures.turns?.doing("range");
     const { done, value } = turns.next();
-    const next = (): void => this.#turns.slice(this.#tab, () => this.#goOn(turns, backend), true);
+    const next = (): void =>
+      this.#turns.slice(this.#account, () => this.#goOn(turns, backend), true);
     if (done) this.#end(value);
     else if (value !== undefined) this.#fetch(value, next, turns);
     else {

@@ -18,7 +18,7 @@ import type { CompactionHashes } from "../apply/compaction-hashes.ts";
 import { etcdError } from "../apply/core-errors.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { Caller } from "../caller.ts";
-import { tabOf } from "../clients/client.ts";
+import { accountOf } from "../clients/client.ts";
 import type { TurnShare } from "../clients/turn-share.ts";
 import type { Measures } from "../measures.ts";
 import type { ReadIndexRounds } from "../raft/read-index.ts";
@@ -123,7 +123,7 @@ export class Reads {
       else if (begunMs > 0) measures.rangeFailed.observe(seconds);
       // `visits` is an upper bound, and `count` includes the keys beyond a limit.
       if (result !== undefined)
-        tabOf(caller)?.visited(Math.max(Math.min(visits, result.count), result.kvs.length));
+        accountOf(caller)?.visited(Math.max(Math.min(visits, result.count), result.kvs.length));
       reply(error, result);
     };
     this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, () => {
@@ -139,7 +139,7 @@ export class Reads {
 
   /** Runs a slice of other long work for a reader in a later turn, in line with the long reads. */
   inLine(slice: () => void, caller?: Caller): void {
-    this.#deps.turns.slice(tabOf(caller), slice, true);
+    this.#deps.turns.slice(accountOf(caller), slice, true);
   }
 
   /** A txn without writes does not pass through the log. */
@@ -152,7 +152,7 @@ export class Reads {
     const { kv, keysOfTurn } = this.#state;
     let visits = 0;
     const counted: Reply<TxnResult> = (error, result) => {
-      if (result !== undefined) tabOf(caller)?.visited(Math.ceil(visits));
+      if (result !== undefined) accountOf(caller)?.visited(Math.ceil(visits));
       reply(error, result);
     };
     this.#turns.run<TxnResult>("ReadonlyTxn", serializable, counted, caller, () => {

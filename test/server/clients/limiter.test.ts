@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { usagepb } from "../../../src/proto/index.ts";
 import type { Caps } from "../../../src/server/clients/caps.ts";
-import { type Client, Tab } from "../../../src/server/clients/client.ts";
+import { CallAccount, type Client } from "../../../src/server/clients/client.ts";
 import { Clients } from "../../../src/server/clients/clients.ts";
 import { Gate } from "../../../src/server/clients/gate.ts";
 import { Limiter } from "../../../src/server/clients/limiter.ts";
@@ -32,14 +32,14 @@ class Capped {
     const score = { served: 0, refused: 0 };
     const next = (): void => {
       const call = { ended: false };
-      const tab = new Tab(client, call);
-      this.#gate.enter(tab, new Uint8Array(requestBytes), true, (request) => {
+      const account = new CallAccount(client, call);
+      this.#gate.enter(account, new Uint8Array(requestBytes), true, (request) => {
         if (request === "OverCap") score.refused++;
         else {
           score.served++;
           this.clock.after(1, () => {
-            tab.sent(bytes);
-            tab.worked(busyMs);
+            account.sent(bytes);
+            account.worked(busyMs);
             call.ended = true;
             next();
           });

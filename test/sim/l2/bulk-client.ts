@@ -53,12 +53,12 @@ async function round(
 ): Promise<void> {
   const { proposals } = member;
   const who = () => callerAt(member, random);
-  const tab = () => w.shares.tabAt(member);
+  const account = () => w.shares.accountAt(member);
   const lease = id as never;
   // The client sends nothing new after the faults, so that the cluster can come to rest.
   const send: Call = async (request) => (w.calm ? undefined : await call(request));
   if (
-    (await send((reply) => proposals.leaseGrant(lease, 3600, reply, undefined, tab()))) ===
+    (await send((reply) => proposals.leaseGrant(lease, 3600, reply, undefined, account()))) ===
     undefined
   )
     return;
@@ -66,7 +66,9 @@ async function round(
   const puts = Array.from({ length: keys }, (_, i) => {
     const value = fromLatin1(`${random.below(1e6)}.${i}.`.padEnd(bytes, "x"));
     const put = rpcpb.newPutRequest({ key: fromLatin1(`b${i}`), value, lease });
-    return send((reply) => proposals.put(put, rpcpb.encodePutRequest(put), reply, who(), tab()));
+    return send((reply) =>
+      proposals.put(put, rpcpb.encodePutRequest(put), reply, who(), account()),
+    );
   });
   await Promise.all(puts);
   await readSorted(w, member, send);
@@ -74,9 +76,9 @@ async function round(
   if (random.chance(50)) {
     const request = rpcpb.newDeleteRangeRequest({ ...span, prevKv: random.chance(50) });
     const encoded = rpcpb.encodeDeleteRangeRequest(request);
-    if (await send((reply) => proposals.deleteRange(request, encoded, reply, who(), tab())))
+    if (await send((reply) => proposals.deleteRange(request, encoded, reply, who(), account())))
       w.happened("large delete");
-  } else if (await send((reply) => proposals.leaseRevoke(lease, reply, who(), tab())))
+  } else if (await send((reply) => proposals.leaseRevoke(lease, reply, who(), account())))
     w.happened("large revocation");
 }
 
@@ -90,7 +92,7 @@ async function readSorted(w: World2, member: Member, send: Call): Promise<void> 
   const txn = rpcpb.newTxnRequest({ success: [rpcpb.newRequestOp({ requestRange })] });
   const { floor } = w.witness;
   const result = await send<TxnResult>((reply) =>
-    member.reads.readTxn(txn, false, reply, w.shares.tabAt(member)),
+    member.reads.readTxn(txn, false, reply, w.shares.accountAt(member)),
   );
   if (result === undefined) return;
   if (result.revision < floor) throw new Violation(`a sorted txn reads below revision ${floor}`);

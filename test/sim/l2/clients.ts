@@ -229,7 +229,7 @@ export class Clients {
         answer(error, result);
       },
       this.#caller(member),
-      this.#cluster.shares.tabAt(member),
+      this.#cluster.shares.accountAt(member),
     );
   }
 
@@ -267,7 +267,7 @@ export class Clients {
       rpcpb.encodeTxnRequest(request),
       this.#on(call, check, value),
       this.#caller(member),
-      this.#cluster.shares.tabAt(member),
+      this.#cluster.shares.accountAt(member),
     );
   }
 
@@ -296,7 +296,7 @@ export class Clients {
       rpcpb.encodeDeleteRangeRequest(request),
       this.#on(call, check),
       this.#caller(member),
-      this.#cluster.shares.tabAt(member),
+      this.#cluster.shares.accountAt(member),
     );
   }
 
@@ -362,7 +362,7 @@ export class Clients {
         if (error?.code === "FutureRev" && !serializable) this.#fail(call, "refused as future");
         answer(error, value);
       },
-      this.#cluster.shares.tabAt(member),
+      this.#cluster.shares.accountAt(member),
     );
   }
 
@@ -374,7 +374,7 @@ export class Clients {
       at,
       this.#random.chance(30),
       this.#on(call, () => undefined),
-      this.#cluster.shares.tabAt(member),
+      this.#cluster.shares.accountAt(member),
     );
   }
 
@@ -406,7 +406,7 @@ export class Clients {
         ttl,
         this.#on(call, () => undefined),
         undefined,
-        this.#cluster.shares.tabAt(member),
+        this.#cluster.shares.accountAt(member),
       );
     } else if (dice < 4) {
       this.#cluster.witness.revokedByClients.add(id);
@@ -415,7 +415,7 @@ export class Clients {
         id as never,
         this.#on(call, () => undefined),
         this.#caller(member),
-        this.#cluster.shares.tabAt(member),
+        this.#cluster.shares.accountAt(member),
       );
     } else {
       const call = this.#begin(host, `renew ${id}`);

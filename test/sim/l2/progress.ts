@@ -2,7 +2,7 @@
 // stepping aside, it must have no failure with them.
 
 import { rpcpb } from "../../../src/proto/index.ts";
-import { type Client, Tab } from "../../../src/server/index.ts";
+import { CallAccount, type Client } from "../../../src/server/index.ts";
 import { requestTimeoutMs } from "../../../src/server/options.ts";
 import { SimRandom } from "../random.ts";
 import { Story } from "./story.ts";
@@ -65,9 +65,9 @@ export async function runLoad(load: SlowLoad, isOn = true, seed = ""): Promise<L
     };
     pending++;
     world.after(Math.round(inMs * 1000), story.host(slot).actor, "client", () => {
-      const tab = client && new Tab(client, { ended: false });
+      const account = client && new CallAccount(client, { ended: false });
       if (member.refusal) done({ code: member.refusal });
-      else member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), done, undefined, tab);
+      else member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), done, undefined, account);
     });
   };
   for (let i = 0; i < storedKeys; i++) send(0, 1, txnOf(`s${i}`, {}));

@@ -1,5 +1,5 @@
 /** The simulated clients' requests belong to connections of two users. */
-import { type Client, type Member, Tab } from "../../../src/server/index.ts";
+import { CallAccount, type Client, type Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
 import type { World2 } from "./cluster.ts";
@@ -21,7 +21,7 @@ export class Shares {
   }
 
   /** The caller for a new request. */
-  tabAt(member: Member): Tab | undefined {
+  accountAt(member: Member): CallAccount | undefined {
     const w = this.#cluster;
     if (w.swarm.faults.has("bare")) return undefined;
     const clients =
@@ -30,7 +30,7 @@ export class Shares {
     this.#clients.set(member, clients);
     if (clients.some(({ log }) => log.first !== undefined)) w.happened("write waits for its share");
     if (!member.turns.isFree) w.happened("read waits for its share");
-    return new Tab(this.#random.pick(clients), { ended: false });
+    return new CallAccount(this.#random.pick(clients), { ended: false });
   }
 
   /** Call it when all requests are answered. A count that is left would hold a client back for good. */

@@ -40,10 +40,10 @@ function write(w: World2, host: Host, random: SimRandom): void {
     });
   };
   const who = callerAt(member, random);
-  const tab = w.shares.tabAt(member);
+  const account = w.shares.accountAt(member);
   const put = success.length === 1 ? success[0]?.requestPut : undefined;
   if (put !== undefined && random.chance(60)) {
-    member.proposals.put(put, rpcpb.encodePutRequest(put), reply, who, tab);
+    member.proposals.put(put, rpcpb.encodePutRequest(put), reply, who, account);
     return;
   }
   const modRevision = ((put && model.at(toLatin1(put.key), model.revision)?.mod) ?? 0) as never;
@@ -51,5 +51,5 @@ function write(w: World2, host: Host, random: SimRandom): void {
     ? [rpcpb.newCompare({ key: put.key, target: rpcpb.CompareTarget.MOD, modRevision })]
     : [];
   const txn = rpcpb.newTxnRequest({ compare, success });
-  member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), reply, who, tab);
+  member.proposals.txn(txn, rpcpb.encodeTxnRequest(txn), reply, who, account);
 }
