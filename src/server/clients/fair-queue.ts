@@ -44,7 +44,7 @@ class Rank<S extends Share> {
     }
     share.finishMs = share.startMs + costMs;
     share.order = this.#orders++;
-    this.#sift(share);
+    this.#restoreHeapOrder(share);
   }
 
   serve(share: S, costMs: number): void {
@@ -65,12 +65,12 @@ class Rank<S extends Share> {
     const last = this.heap.pop() as S;
     if (last !== share) {
       last.at = share.at;
-      this.#sift(last);
+      this.#restoreHeapOrder(last);
     }
     share.at = -1;
   }
 
-  #sift(share: S): void {
+  #restoreHeapOrder(share: S): void {
     const { heap } = this;
     let { at } = share;
     for (;;) {
