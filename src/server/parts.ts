@@ -42,7 +42,7 @@ import { walDirOf } from "./paths.ts";
 import { Quotas } from "./quotas/quotas.ts";
 import { Leadership } from "./raft/leadership.ts";
 import { RaftLoop } from "./raft/raft-loop.ts";
-import { createRaftNode, outrunLimits } from "./raft/raft-node.ts";
+import { createRaftNode, slowDiskLimits } from "./raft/raft-node.ts";
 import { ReadIndexRounds } from "./raft/read-index.ts";
 import { PendingRequests } from "./requests.ts";
 import { IndexCheckpoints } from "./snapshots/index-checkpoints.ts";
@@ -351,7 +351,7 @@ function createLoop(parts: StateParts, node: RawNode, applier: Applier): RaftLoo
     applier,
     measures: parts.measures,
     tickMs: parts.options.heartbeatMs,
-    outrun: outrunLimits(parts.options),
+    slowDiskLimits: slowDiskLimits(parts.options),
     onFatal,
   });
 }

@@ -22,7 +22,7 @@ import type { Measures } from "../measures.ts";
 import type { Transport } from "../transport.ts";
 import type { ReadIndexRounds } from "./read-index.ts";
 
-export interface OutrunLimits {
+export interface SlowDiskLimits {
   /** Entries are applied ahead of their sync while at most this much of the log waits for the disk. */
   readonly aheadBytes: number;
   /** A leader sends a follower this many appends before it needs an answer. */
@@ -40,7 +40,7 @@ export interface RaftLoopOptions {
   readonly applier: Applier;
   readonly tickMs: number;
   /** Set if the member goes on while its disk does not answer (src/server/DESIGN.md#sick-members). */
-  readonly outrun: OutrunLimits | undefined;
+  readonly slowDiskLimits: SlowDiskLimits | undefined;
   readonly measures: Measures;
   readonly onFatal: (error: Error) => void;
 }
@@ -127,12 +127,12 @@ export class RaftLoop {
 
   /** The used share of the log's tightest limit on applying ahead. Each entry counts as an append of its own. */
   get aheadShare(): number {
-    const { outrun, wal } = this.#deps;
-    if (outrun === undefined) return 1;
+    const { slowDiskLimits, wal } = this.#deps;
+    if (slowDiskLimits === undefined) return 1;
     const unsynced = this.#node.commitIndex - this.#node.stableIndex;
     return Math.max(
-      wal.pendingBytes / outrun.aheadBytes,
-      unsynced / outrun.aheadMessages,
+      wal.pendingBytes / slowDiskLimits.aheadBytes,
+      unsynced / slowDiskLimits.aheadMessages,
       this.#saving.length / savingLimit,
     );
   }
@@ -179,8 +179,12 @@ export class RaftLoop {
 
   #isFull(): boolean {
     if (this.#saving.length >= savingLimit) return true;
-    const { outrun, applier } = this.#deps;
-    return outrun !== undefined && applier.backlog > 0 && this.#node.logBytes > outrun.logBytes;
+    const { slowDiskLimits, applier } = this.#deps;
+    return (
+      slowDiskLimits !== undefined &&
+      applier.backlog > 0 &&
+      this.#node.logBytes > slowDiskLimits.logBytes
+    );
   }
 
   /** Resolves when the log is durable up to the applied entry `index`. Undefined if it is already. */
@@ -433,13 +437,13 @@ export class RaftLoop {
       });
     }
     // A blocking write to a disk that hangs would keep the member from stepping aside.
-    const outrun = this.#node.hasPeers ? this.#deps.outrun : undefined;
-    const alone = rd.entries.length <= aloneEntries && outrun === undefined;
+    const slowDiskLimits = this.#node.hasPeers ? this.#deps.slowDiskLimits : undefined;
+    const alone = rd.entries.length <= aloneEntries && slowDiskLimits === undefined;
     const saved = this.#deps.wal.save(rd.hardState, rd.entries, alone);
     // Only the report waits for the cut. The write cannot, since the cut needs its commit index.
     const cut = this.#links.overdueCut?.();
     if (cut !== undefined) return saved.then(() => cut);
-    if (outrun !== undefined && this.#deps.wal.pendingBytes <= outrun.aheadBytes)
+    if (slowDiskLimits !== undefined && this.#deps.wal.pendingBytes <= slowDiskLimits.aheadBytes)
       this.#node.writing(rd);
     return this.#deps.wal.isSettled ? undefined : saved;
   }

@@ -8,7 +8,7 @@ import {
 import type { MemberId } from "../../core/types.ts";
 import { raftpb } from "../../proto/index.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../options.ts";
-import type { OutrunLimits } from "./raft-loop.ts";
+import type { SlowDiskLimits } from "./raft-loop.ts";
 
 /** Allows several messages in flight, however small the log in memory is. */
 const leastInflightBytes = 8 << 20;
@@ -19,7 +19,7 @@ export const defaultLogBytes = 64 << 20;
 /** A member that runs further ahead would only let its own clients write more than its disk can take. */
 const aheadBytesMax = 8 << 20;
 
-export function outrunLimits(options: MemberOptions): OutrunLimits | undefined {
+export function slowDiskLimits(options: MemberOptions): SlowDiskLimits | undefined {
   const { stepAside, diskBudget, raftLogBytes = defaultLogBytes } = options;
   if (stepAside !== true) return undefined;
   return {
