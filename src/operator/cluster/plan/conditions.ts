@@ -29,7 +29,7 @@ import { availability } from "./availability.ts";
 import { lastFailure } from "./degraded.ts";
 import { type Facts, hadQuorum, isBriefSilence, msSince } from "./facts.ts";
 import { movedHint } from "./import/snapshot.ts";
-import { misfits, toleratedHint } from "./members/other-storage.ts";
+import { toleratedHint, votersOnOtherStorage } from "./members/other-storage.ts";
 import { leaderZoneHint } from "./members/zones.ts";
 import { isUnderWay } from "./recovery/phases.ts";
 import { storageCondition, volumeSize } from "./storage.ts";
@@ -154,7 +154,7 @@ function wasReady({ cluster, status }: Facts): boolean {
 function hasSpecifiedMembers(f: Facts): boolean {
   const { transition, joining, removing } = f.status;
   if ((transition && isUnderWay(transition)) || joining || removing) return false;
-  if (misfits(f).length > 0) return false;
+  if (votersOnOtherStorage(f).length > 0) return false;
   return f.voterCount === f.cluster.spec.replicas && !f.voters.some((m) => isStale(f, m));
 }
 

@@ -31,7 +31,7 @@ import { pairProblem } from "./handover/pair.ts";
 import { handoverProblem } from "./handover/report.ts";
 import { stepFieldProblem } from "./handover/step-fields.ts";
 import { behindProblem } from "./members/behind.ts";
-import { misfits, sizeProblem } from "./members/other-storage.ts";
+import { sizeProblem, votersOnOtherStorage } from "./members/other-storage.ts";
 import { lossProblem } from "./members/replace.ts";
 import { sickProblem } from "./members/sick.ts";
 import { concentration } from "./members/zones.ts";
@@ -211,7 +211,7 @@ function strangerProblem(f: Facts): Problem | undefined {
 /** A volume that is being replaced need not grow. */
 function growthProblem(f: Facts): Problem | undefined {
   const { transition } = f.status;
-  const leaving = transition && isBeforeSwitch(f, transition) ? f.members : misfits(f);
+  const leaving = transition && isBeforeSwitch(f, transition) ? f.members : votersOnOtherStorage(f);
   const message = growthRefusal({ ...f, members: f.members.filter((m) => !leaving.includes(m)) });
   return message === undefined ? undefined : { reason: "StepFailed", message };
 }

@@ -395,8 +395,8 @@ function fillVolume(
   const boot = (step: Step, message: string) => stepPlan(step, incarnation.reason, message);
   const { loginVersion } = f.observed;
   const digest = sourceDigest(source);
-  const misfit = volume.source !== digest || (job !== undefined && job.source !== digest);
-  if (misfit && source.kind !== "recovery") {
+  const hasOtherSource = volume.source !== digest || (job !== undefined && job.source !== digest);
+  if (hasOtherSource && source.kind !== "recovery") {
     return boot(
       deleteVolumeStep(volume),
       `the data source of ${name} has changed: replacing its volume`,

@@ -88,13 +88,13 @@ export function toleratedStorage(f: Facts, freshFigures: boolean): string | unde
 }
 
 /** The voters that have to be replaced for spec.storage. */
-export function misfits(f: Facts): ObservedMember[] {
+export function votersOnOtherStorage(f: Facts): ObservedMember[] {
   return storagePolicy(f) === "replace" ? f.voters.filter((m) => differs(f, m)) : [];
 }
 
 /** The voters' volumes that are to be replaced by smaller ones. */
 export const oversized = (f: Facts): ObservedVolume[] =>
-  misfits(f).flatMap(({ volume }) =>
+  votersOnOtherStorage(f).flatMap(({ volume }) =>
     volume && isLarger(volume, storageSize(f.cluster)) ? [volume] : [],
   );
 

@@ -12,7 +12,7 @@ import { isUnderWay } from "../recovery/phases.ts";
 import { isRolledOut } from "../update/rollout.ts";
 import { isMembershipSettled } from "./hibernation.ts";
 import type { Nominee } from "./leave.ts";
-import { misfits, sizeProblem } from "./other-storage.ts";
+import { sizeProblem, votersOnOtherStorage } from "./other-storage.ts";
 import { hasVotingSuccessor, isDueAsSick, sicknessOf, symptomOf } from "./sick.ts";
 
 export function retiringVoter(f: Facts): Nominee | undefined {
@@ -31,7 +31,7 @@ export function retiringVoter(f: Facts): Nominee | undefined {
   if (f.voters.some((m) => lossOf(f.cluster, m) !== undefined)) return undefined;
   const sick = sickVoter(f, latched);
   if (sick !== undefined) return { member: sick, cause: causeSick, what: symptomOf(f, sick) };
-  const member = misfitVoter(f, latched);
+  const member = nextOnOtherStorage(f, latched);
   return (
     member && { member, cause: causeStorage, what: "its volume is not what spec.storage asks for" }
   );
@@ -45,13 +45,16 @@ function sickVoter(f: Facts, latched: ObservedMember | undefined): ObservedMembe
   return isBusyOtherwise(f) ? undefined : due[0];
 }
 
-function misfitVoter(f: Facts, latched: ObservedMember | undefined): ObservedMember | undefined {
+function nextOnOtherStorage(
+  f: Facts,
+  latched: ObservedMember | undefined,
+): ObservedMember | undefined {
   // A new member starts with the spec's template, so a change that is held back or fails must not spread.
   const mayBegin = isMembershipSettled(f) && isRolledOut(f) && f.strangers.length === 0;
   // If the cluster shrinks meanwhile, the zones decide who leaves.
   const mayGoOn = f.status.replacing?.cause === causeStorage && f.voterCount <= f.places;
   if (!(mayBegin || mayGoOn) || isBusyOtherwise(f) || sizeProblem(f)) return undefined;
-  const due = misfits(f);
+  const due = votersOnOtherStorage(f);
   if (latched !== undefined && due.includes(latched)) return latched;
   const leaderLast = due.toSorted((a, b) => Number(a === f.leader) - Number(b === f.leader));
   return leaderLast.find((m) => sicknessOf(f, m)) ?? leaderLast[0];
