@@ -19,19 +19,19 @@ import { memberRowsOf } from "../snapshots/older-etcd.ts";
 import { writesV2Data } from "../v2-entries.ts";
 import type { EtcdFolder } from "./etcd-folder.ts";
 import { noticesOf } from "./notices.ts";
-import type { Places } from "./switch.ts";
+import type { ConversionPaths } from "./switch.ts";
 
 const progressMs = 5000;
 const entriesOfSave = 1000;
 
 /** The files are durable when this resolves. */
 export async function buildFiles(
-  places: Places,
+  paths: ConversionPaths,
   p: MemberPorts,
   folder: EtcdFolder,
 ): Promise<void> {
   const { disk, logger, faults } = p;
-  const { dataDir, building, log, logBuilding } = places;
+  const { dataDir, building, log, logBuilding } = paths;
   logger.info("converting etcd's data", {
     "data-dir": dataDir,
     "local-member-id": hexId(folder.log.metadata.nodeId),

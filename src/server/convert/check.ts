@@ -4,7 +4,7 @@ import { isV2Key } from "../../lib/reserved-keys.ts";
 import { isEtcdSnapDir, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
-import { checkRoom, type FileLocks, hasRunningWriter, movablePlaces } from "./convert.ts";
+import { checkRoom, type FileLocks, hasRunningWriter, movablePaths } from "./convert.ts";
 import {
   type EtcdFolder,
   type FolderPaths,
@@ -40,12 +40,12 @@ export async function checkConversion(
   p: FolderPorts & { readonly locks: FileLocks },
 ): Promise<ConversionReport> {
   await refuseOthers(o, p);
-  const places = await movablePlaces(o, (dir) => isOnMountOf(p.disk, o.dataDir, dir));
+  const paths = await movablePaths(o, (dir) => isOnMountOf(p.disk, o.dataDir, dir));
   const isRunning = await hasRunningWriter(o, p);
   const folder = await readRepeatedly(o, p, isRunning ? attemptsWhileRunning : 1);
   const { log, cluster, applied } = folder;
   const lastLogIndex = log.entries.at(-1)?.index ?? applied;
-  const neededBytes = await checkRoom(places, p.disk, folder);
+  const neededBytes = await checkRoom(paths, p.disk, folder);
   const notes = [
     isRunning && "etcd is running, so its keys were not read. Stop it to check them too.",
     !isRunning &&

@@ -13,11 +13,11 @@ import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
 import { buildFiles } from "./build.ts";
 import { cannotConvert, type EtcdFolder, type FolderPaths, readEtcdFolder } from "./etcd-folder.ts";
 import {
+  type ConversionPaths,
   canMove,
+  conversionPaths,
   discardBuild,
   finishSwitch,
-  type Places,
-  placesOf,
   readGuard,
   writeGuard,
 } from "./switch.ts";
@@ -58,16 +58,16 @@ export async function convertEtcdFolder(o: Options, p: Ports): Promise<void> {
     await discardBuild(disk, o);
     if (!(await isEtcds())) return;
   }
-  const places = guard?.step === "switch" ? resumedPlaces(o, guard.apartLog) : await prepare(o, p);
-  await finishSwitch(places, p);
+  const paths = guard?.step === "switch" ? resumedPaths(o, guard.apartLog) : await prepare(o, p);
+  await finishSwitch(paths, p);
   logger.info("converted etcd's data; remove its old files once the cluster is healthy", {
-    "old-files": places.isLogApart ? [places.aside, places.logAside] : [places.aside],
+    "old-files": paths.isLogApart ? [paths.aside, paths.logAside] : [paths.aside],
   });
 }
 
-function resumedPlaces(o: FolderPaths, apartLog: string | undefined): Places {
-  if (apartLog === undefined) return placesOf({ ...o, walDir: undefined });
-  if (apartLog === resolve(walDirOf(o))) return placesOf(o, true);
+function resumedPaths(o: FolderPaths, apartLog: string | undefined): ConversionPaths {
+  if (apartLog === undefined) return conversionPaths({ ...o, walDir: undefined });
+  if (apartLog === resolve(walDirOf(o))) return conversionPaths(o, true);
   throw new BootError(
     "config",
     `the conversion of ${o.dataDir} began with the log in ${apartLog}; start with the same --data-dir and --wal-dir to finish it`,
@@ -75,23 +75,23 @@ function resumedPlaces(o: FolderPaths, apartLog: string | undefined): Places {
 }
 
 /** Builds the new files and begins the switch, or leaves the folder as it was. */
-async function prepare(o: Options, p: Ports): Promise<Places> {
+async function prepare(o: Options, p: Ports): Promise<ConversionPaths> {
   const { disk } = p;
-  const { building } = placesOf(o);
+  const { building } = conversionPaths(o);
   try {
     await refuseEarly(o, p);
     await disk.mkdir(building);
-    const places = await movablePlaces(o, (dir) => canMove(disk, building, dir));
-    await writeGuard(disk, places, "build");
+    const paths = await movablePaths(o, (dir) => canMove(disk, building, dir));
+    await writeGuard(disk, paths, "build");
     await pause(p.clock, etcdStartMs, p.stopping);
     using _lock = await lockEtcdOut(o, p);
     const folder = await readEtcdFolder(o, p);
     if (!folder.isRestored && !o.convertDataDir) throw needsFlag(o);
-    await checkRoom(places, disk, folder);
-    await buildFiles(places, p, folder);
-    for (const path of [places.aside, places.logAside]) await renameAway(disk, path);
-    await writeGuard(disk, places, "switch");
-    return places;
+    await checkRoom(paths, disk, folder);
+    await buildFiles(paths, p, folder);
+    for (const path of [paths.aside, paths.logAside]) await renameAway(disk, path);
+    await writeGuard(disk, paths, "switch");
+    return paths;
   } catch (error) {
     if ((await readGuard(disk, o.dataDir))?.step === "switch") throw error;
     const isFull = !(error instanceof BootError) && (await isOutOfSpace(error, disk, building));
@@ -136,17 +136,17 @@ export async function hasRunningWriter(
 }
 
 /** Throws if a folder is out of reach of the renames. A log that is out of reach counts as apart. */
-export async function movablePlaces(
+export async function movablePaths(
   o: FolderPaths,
   canMoveTo: (dir: string) => Promise<boolean>,
-): Promise<Places> {
-  const places = placesOf(o);
+): Promise<ConversionPaths> {
+  const paths = conversionPaths(o);
   for (const dir of [memberDir(o.dataDir), snapDirOf(o.dataDir)]) {
     if (await canMoveTo(dir)) continue;
     const advice = `move it into ${o.dataDir}, or make that the link or the mount`;
     throw cannotConvert(o, `${dir} is on another file system or mount; ${advice}`);
   }
-  return placesOf(o, places.isLogApart || !(await canMoveTo(places.log)));
+  return conversionPaths(o, paths.isLogApart || !(await canMoveTo(paths.log)));
 }
 
 /** Only beside a restored folder can the files of an earlier conversion still be there. */
@@ -173,11 +173,15 @@ const noSpace = ({ dataDir }: Pick<FolderPaths, "dataDir">, why: string): BootEr
   );
 
 /** Throws if an earlier conversion is in the way, or space is short. Returns the bytes that the data folder needs. */
-export async function checkRoom(places: Places, disk: Disk, folder: EtcdFolder): Promise<number> {
-  const { dataDir, aside, logAside, log } = places;
+export async function checkRoom(
+  paths: ConversionPaths,
+  disk: Disk,
+  folder: EtcdFolder,
+): Promise<number> {
+  const { dataDir, aside, logAside, log } = paths;
   for (const path of folder.isRestored ? [] : [aside, logAside]) {
     if (!(await disk.exists(path))) continue;
-    throw cannotConvert(places, `${path} is left from an earlier conversion; move it away`);
+    throw cannotConvert(paths, `${path} is left from an earlier conversion; move it away`);
   }
   const logBytes = folder.unapplied.reduce((sum, { data }) => sum + data.length, marginBytes);
   // Free pages are not converted. Counting the others reads the file, so it is done only if space is short.
@@ -189,7 +193,7 @@ export async function checkRoom(places: Places, disk: Disk, folder: EtcdFolder):
   ] as const) {
     const left = await disk.freeBytes(dir);
     if (left >= needed) continue;
-    throw noSpace(places, `${dir} needs ${binarySize(needed)} and has ${binarySize(left)} free`);
+    throw noSpace(paths, `${dir} needs ${binarySize(needed)} and has ${binarySize(left)} free`);
   }
   return bytes;
 }

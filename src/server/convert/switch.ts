@@ -11,7 +11,7 @@ interface SwitchPorts {
   readonly faults: Faults;
 }
 
-export interface Places {
+export interface ConversionPaths {
   readonly dataDir: string;
   readonly building: string;
   readonly aside: string;
@@ -25,7 +25,7 @@ export interface Places {
 const hasOwnLogFolder = (o: FolderPaths): boolean =>
   resolve(walDirOf(o)) !== resolve(walDirOf({ ...o, walDir: undefined }));
 
-export function placesOf(o: FolderPaths, isLogApart = hasOwnLogFolder(o)): Places {
+export function conversionPaths(o: FolderPaths, isLogApart = hasOwnLogFolder(o)): ConversionPaths {
   const { dataDir } = o;
   const [building, aside] = [join(dataDir, "member.converting"), join(dataDir, "member.etcd")];
   const log = walDirOf(o);
@@ -53,8 +53,12 @@ const guardPathOf = (dataDir: string): string => join(dataDir, "proxy");
 const isLogFile = (name: string): boolean => /\.(wal|tmp|broken)$/.test(name);
 
 /** Atomic and durable. The folder `building` must exist. */
-export async function writeGuard(disk: Disk, places: Places, step: Guard["step"]): Promise<void> {
-  const { dataDir, building, isLogApart, log } = places;
+export async function writeGuard(
+  disk: Disk,
+  paths: ConversionPaths,
+  step: Guard["step"],
+): Promise<void> {
+  const { dataDir, building, isLogApart, log } = paths;
   const text = guardTexts[step] + (step === "switch" && isLogApart ? resolve(log) : "");
   const path = join(building, "proxy");
   const file = await disk.open(path, { create: true });
@@ -86,7 +90,7 @@ export async function readGuard(disk: Disk, dataDir: string): Promise<Guard | un
 export async function discardBuild(disk: Disk, o: FolderPaths): Promise<void> {
   if ((await readGuard(disk, o.dataDir))?.step === "build")
     await disk.remove(guardPathOf(o.dataDir));
-  const { logBuilding, building } = placesOf(o, true);
+  const { logBuilding, building } = conversionPaths(o, true);
   for (const dir of [logBuilding, building]) await disk.removeAll(dir);
 }
 
@@ -116,9 +120,9 @@ export const isOnMountOf = (disk: Disk, dataDir: string, dir: string): Promise<b
   );
 
 /** It can be repeated after a crash at any point. */
-export async function finishSwitch(places: Places, p: SwitchPorts): Promise<void> {
+export async function finishSwitch(paths: ConversionPaths, p: SwitchPorts): Promise<void> {
   const { disk } = p;
-  const { dataDir, building, aside, log, logBuilding, logAside } = places;
+  const { dataDir, building, aside, log, logBuilding, logAside } = paths;
   if (!(await disk.exists(logBuilding)) && !(await disk.exists(logAside))) {
     const advice = "mount the log's volume, and start again to finish the conversion";
     throw new BootError("config", `the converted log ${logBuilding} is missing; ${advice}`);

@@ -6,7 +6,7 @@ import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeMetadata, RecordType } from "./format.ts";
-import { Places } from "./places.ts";
+import { EntryPositions } from "./places.ts";
 import { type LogEnd, type ScanPlace, scanLog } from "./scan.ts";
 import { checkSequence, listSegments, type SegmentName } from "./segments.ts";
 import {
@@ -27,7 +27,7 @@ interface ReadLog {
   /** The index of the last entry or marker. The next segment's name is derived from it. */
   readonly lastIndex: number;
   /** Covers all entries in the segments, also those that `contents` leaves out. */
-  readonly places: Places;
+  readonly positions: EntryPositions;
 }
 
 /**
@@ -49,7 +49,7 @@ export async function readLog(
     log.take(type, data, bad, place),
   );
   const contents = await log.contents(dir, choose);
-  return { segments, contents, end, lastIndex: log.lastIndex, places: log.places };
+  return { segments, contents, end, lastIndex: log.lastIndex, positions: log.positions };
 }
 
 /** Reads only the member and cluster id, from the start of the oldest segment. */
@@ -79,7 +79,7 @@ export async function readMetadata(disk: Disk, dir: string): Promise<WalMetadata
 /** Collects the records of a scan. */
 class Log {
   lastIndex = 0;
-  readonly places: Places;
+  readonly positions: EntryPositions;
   #metadata: WalMetadata | undefined;
   #hardState: HardState = { term: 0 as Term, vote: 0n as MemberId, commit: 0 as Index };
   readonly #markers: WalSnapshot[] = [];
@@ -96,7 +96,10 @@ class Log {
     this.#base = Math.max(0, firstIndex - 1);
     this.#reached = reached;
     this.#shrink = shrink;
-    this.places = new Places(this.#base as Index, this.#base === 0 ? (0 as Term) : undefined);
+    this.positions = new EntryPositions(
+      this.#base as Index,
+      this.#base === 0 ? (0 as Term) : undefined,
+    );
   }
 
   take(type: number, data: Uint8Array, bad: (what: string) => WalError, at: ScanPlace): void {
@@ -107,7 +110,7 @@ class Log {
           return;
         case RecordType.entry:
           this.#takeEntry(raftpb.decodeEntry(data), bad);
-          this.places.note(this.lastIndex, at.segment, at.offset, at.crc);
+          this.positions.note(this.lastIndex, at.segment, at.offset, at.crc);
           return;
         case RecordType.hardState:
           this.#hardState = raftpb.decodeHardState(data);
@@ -202,6 +205,6 @@ class Log {
     this.#entries = [];
     this.#base = marker.index;
     this.#received = marker.index;
-    this.places.restart(marker.index, marker.term);
+    this.positions.restart(marker.index, marker.term);
   }
 }

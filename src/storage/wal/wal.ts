@@ -9,7 +9,7 @@ import type { Disk } from "../../ports/index.ts";
 import { readEntries } from "./entries.ts";
 import { encodeMetadata, RecordWriter } from "./format.ts";
 import { Pace } from "./pace.ts";
-import { Places } from "./places.ts";
+import { EntryPositions } from "./places.ts";
 import { readLog } from "./read.ts";
 import { probeBytes, SegmentFiles } from "./segment-files.ts";
 import { listSegments, type SegmentName, segmentName } from "./segments.ts";
@@ -69,7 +69,7 @@ export class Wal {
   readonly #heads = new Map<number, number>();
   #lastIndex: number;
   #hardState: HardState;
-  readonly #places: Places;
+  readonly #positions: EntryPositions;
   #terms: Terms;
 
   /** The batch that waiting saves will share; undefined when none waits. */
@@ -93,7 +93,7 @@ export class Wal {
       lastIndex: number;
       terms: Terms;
       hardState: HardState;
-      places?: Places | undefined;
+      positions?: EntryPositions | undefined;
     },
   ) {
     this.#options = options;
@@ -106,8 +106,9 @@ export class Wal {
     this.#heads.set(this.#planned.seq, 0);
     this.#lastIndex = state.lastIndex;
     this.#terms = state.terms;
-    this.#places =
-      state.places ?? new Places(state.lastIndex as Index, state.terms.at(state.lastIndex));
+    this.#positions =
+      state.positions ??
+      new EntryPositions(state.lastIndex as Index, state.terms.at(state.lastIndex));
     this.#hardState = state.hardState;
   }
 
@@ -175,7 +176,7 @@ export class Wal {
       lastIndex: log.lastIndex,
       terms: new Terms(log.contents.snapshot, log.contents.entries),
       hardState: log.contents.hardState,
-      places: options.readsOldEntries === true ? log.places : undefined,
+      positions: options.readsOldEntries === true ? log.positions : undefined,
     };
     const metadata = encodeMetadata(log.contents.metadata);
     const wal = new Wal(options, metadata, files, state);
@@ -203,7 +204,7 @@ export class Wal {
     const from = this.#writer.pos;
     for (const entry of entries) {
       const at = this.#at + this.#writer.pos - from;
-      this.#places.note(entry.index, this.#planned, at, this.#writer.crc);
+      this.#positions.note(entry.index, this.#planned, at, this.#writer.crc);
       this.#terms.note(entry);
       this.#writer.entry(entry);
       this.#lastIndex = entry.index;
@@ -227,7 +228,7 @@ export class Wal {
     const failure = this.#refusal();
     if (failure !== undefined) return Promise.reject(failure);
     if (received) {
-      this.#places.restart(snapshot.index, snapshot.term);
+      this.#positions.restart(snapshot.index, snapshot.term);
       this.#terms = new Terms(snapshot);
     }
     const from = this.#writer.pos;
@@ -242,7 +243,7 @@ export class Wal {
    * for `index` stays.
    */
   async releaseTo(index: Index): Promise<void> {
-    this.#places.release(index);
+    this.#positions.release(index);
     this.#terms.release(index);
     const { segments } = this.#files;
     while (segments.length > 1 && (segments[1] as SegmentName).firstIndex <= index) {
@@ -256,14 +257,14 @@ export class Wal {
    * `readableAfter`. Rejects with WalError or the disk's error.
    */
   async read({ after, last, maxBytes }: Omit<LogRead, "to">): Promise<LogPart | undefined> {
-    const route = this.#places.route(after, last, maxBytes);
+    const route = this.#positions.route(after, last, maxBytes);
     if (route === undefined) return undefined;
     return await readEntries(this.#options.disk, this.#files.dir, route, after, maxBytes);
   }
 
   /** Earlier entries were released, or were saved before an `open` without `readsOldEntries`. */
   get readableAfter(): number {
-    return this.#places.first;
+    return this.#positions.first;
   }
 
   /** The term of an entry. It is known for all entries from the newest marker on. */
@@ -275,7 +276,7 @@ export class Wal {
    * The approximate bytes of log from entry `index` on. The whole log if its position is unknown.
    */
   bytesFrom(index: number): number {
-    const from = this.#places.place(index);
+    const from = this.#positions.position(index);
     let { seq } = from?.segment ?? (this.#files.segments[0] as SegmentName);
     // Segments from before the open are taken to have the usual size.
     let older = 0;

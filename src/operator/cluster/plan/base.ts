@@ -115,7 +115,11 @@ export function baseObjects(f: Facts): Plan | undefined {
   return (
     applyIfChanged(f, buildPeerService(f.cluster, peerService), peerService) ??
     clientServices(f) ??
-    applyIfChanged(f, buildBudget(f.cluster, Math.max(voters, f.places), extraPods(f)), budget)
+    applyIfChanged(
+      f,
+      buildBudget(f.cluster, Math.max(voters, f.targetVoters), extraPods(f)),
+      budget,
+    )
   );
 }
 

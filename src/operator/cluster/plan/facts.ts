@@ -45,7 +45,7 @@ export interface Facts {
    * The target number of voters: spec.replicas, plus one while a voter serves until its
    * replacement votes. Old members come on top.
    */
-  readonly places: number;
+  readonly targetVoters: number;
   /** The digest every StatefulSet should have. */
   readonly digest: string;
 }
@@ -74,7 +74,7 @@ export function gatherFacts(seen: Observed, context: PlanContext): Facts {
     voterCount: peers.filter((p) => !p.learner).length,
     healthyVoters: voters.filter(isHealthy).length + oldVoters.filter(isOldHealthy).length,
     leader: members.find((m) => m.peer !== undefined && leaderId(members) === m.peer.id),
-    places: cluster.spec.replicas + Number(hasSpare) + oldVoters.length,
+    targetVoters: cluster.spec.replicas + Number(hasSpare) + oldVoters.length,
     digest: templateDigest(cluster, context.defaultImage),
   };
 }

@@ -36,14 +36,14 @@ export function removeStopped(f: Facts): Plan | undefined {
 /** A replacement ends at the fewest voters that a take-over has. Further ones need the user's consent. */
 export const replaceNew = (f: Facts): Plan | undefined =>
   leave(
-    { ...f, places: Math.min(f.places, (f.status.import?.sourceReplicas ?? 0) + 1) },
+    { ...f, targetVoters: Math.min(f.targetVoters, (f.status.import?.sourceReplicas ?? 0) + 1) },
     lostVoter(f),
   );
 
 /** A rolling change of the new voters, such as a larger quota. Of two voters, neither may restart. */
 export function updateNew(f: Facts): Plan | undefined {
   if (f.voterCount < 3 || !f.old.every(isOldHealthy)) return undefined;
-  return update({ ...f, strangers: [], places: f.voterCount });
+  return update({ ...f, strangers: [], targetVoters: f.voterCount });
 }
 
 /** The last stage. It runs when no member is joining. */

@@ -32,8 +32,9 @@ const joining = (f: Facts): ObservedMember | undefined =>
 /** Cancels a join that is no longer needed: removes the learner, or deletes the unused volume. */
 export function abandonJoin(f: Facts): Plan | undefined {
   const early = startedEarly(f);
-  if (early !== undefined && f.voterCount + f.learners.length >= f.places) return dropEarly(early);
-  if (f.voterCount < f.places) return undefined;
+  if (early !== undefined && f.voterCount + f.learners.length >= f.targetVoters)
+    return dropEarly(early);
+  if (f.voterCount < f.targetVoters) return undefined;
   const learner = f.learners[0];
   if (learner?.peer !== undefined) {
     if (f.status.removing !== learner.name) {
@@ -117,7 +118,7 @@ export function awaitThird(
   copy: WorkProgress | undefined,
   first: { readonly probe?: Probe | undefined } | undefined = f.voters[0],
 ): Plan | undefined {
-  if (f.voterCount !== 1 || f.places < 3 || first === undefined) return undefined;
+  if (f.voterCount !== 1 || f.targetVoters < 3 || first === undefined) return undefined;
   // The first member is losing its volume, so the second must take over now.
   if (f.voters.some(volumeLoss)) return undefined;
   const name = f.status.joining ?? second.name;

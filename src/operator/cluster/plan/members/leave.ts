@@ -36,8 +36,8 @@ export function awaited(
     const healthy = f.healthyVoters - Number(isHealthy(member));
     return healthy >= quorum(f.voterCount - 1) ? undefined : "others";
   }
-  // `places` counts the successor only after the latch.
-  if (!isLatched(f, member, cause) || f.voterCount < f.places) return "successor";
+  // `targetVoters` counts the successor only after the latch.
+  if (!isLatched(f, member, cause) || f.voterCount < f.targetVoters) return "successor";
   return areOthersHealthy(f, member) ? undefined : "others";
 }
 
@@ -80,7 +80,7 @@ export function leave(f: Facts, nominee?: Nominee, surplus?: ObservedMember): Pl
 function replacementOf(f: Facts, nominee: Nominee | undefined): Replacing | undefined {
   const { replacing, removing } = f.status;
   const hasLeft = !f.voters.some(({ name }) => name === replacing?.member);
-  const isOpen = hasLeft && (removing === replacing?.member || f.voterCount < f.places);
+  const isOpen = hasLeft && (removing === replacing?.member || f.voterCount < f.targetVoters);
   const open = isOpen ? replacing : undefined;
   if (nominee === undefined) return open;
   const { member, cause, what } = nominee;

@@ -110,7 +110,7 @@ function replacingProblem(f: Facts): Problem | undefined {
   const { replacing } = f.status;
   if (replacing === undefined || f.voters.some((m) => m.name === replacing.member))
     return undefined;
-  if (f.voterCount >= f.places || replacing.cause === causeStorage) return undefined;
+  if (f.voterCount >= f.targetVoters || replacing.cause === causeStorage) return undefined;
   const isSick = replacing.cause === causeSick;
   const stuck = f.learners.find((m) => m.pod?.stuck !== undefined);
   const but = stuck ? `, but ${stuck.name} does not start (${stuck.pod?.stuck})` : "";

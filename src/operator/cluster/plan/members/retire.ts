@@ -52,7 +52,7 @@ function nextOnOtherStorage(
   // A new member starts with the spec's template, so a change that is held back or fails must not spread.
   const mayBegin = isMembershipSettled(f) && isRolledOut(f) && f.strangers.length === 0;
   // If the cluster shrinks meanwhile, the zones decide who leaves.
-  const mayGoOn = f.status.replacing?.cause === causeStorage && f.voterCount <= f.places;
+  const mayGoOn = f.status.replacing?.cause === causeStorage && f.voterCount <= f.targetVoters;
   if (!(mayBegin || mayGoOn) || isBusyOtherwise(f) || sizeProblem(f)) return undefined;
   const due = votersOnOtherStorage(f);
   if (latched !== undefined && due.includes(latched)) return latched;

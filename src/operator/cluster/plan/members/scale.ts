@@ -10,11 +10,11 @@ import { growthBlocked } from "./join.ts";
 
 /** Latches the name of the next member. join.ts does the rest. */
 export function scaleUp(f: Facts): Plan | undefined {
-  if (f.voterCount >= f.places || f.voterCount === 0) return undefined;
+  if (f.voterCount >= f.targetVoters || f.voterCount === 0) return undefined;
   const blocked = growthBlocked(f);
   if (blocked !== undefined) return blocked;
   const { member } = f.context.fresh;
-  const message = `${f.voterCount} of ${f.places} members: ${member} joins next`;
+  const message = `${f.voterCount} of ${f.targetVoters} members: ${member} joins next`;
   return stepPlan({ kind: "latch", set: { joining: member } }, "ScalingUp", message);
 }
 

@@ -86,7 +86,7 @@ function takeBack(f: Facts): Plan | undefined {
 function startWithLess(f: Facts, m: ObservedMember, cause: string): Plan | undefined {
   // A cluster that shrinks would remove the waiting member, whatever its zone.
   const canWait =
-    f.members.includes(m) && f.voterCount <= f.places && (hasQuorum(f) || isBriefSilence(f));
+    f.members.includes(m) && f.voterCount <= f.targetVoters && (hasQuorum(f) || isBriefSilence(f));
   if (canWait && msSince(f, m.pod?.createdAt) < autoscalerMs) return undefined;
   const leastMiB = leastRequestMiB(f.observed);
   const requestMiB = (m.pod ? m.pod.memory?.templateMiB : m.statefulSet?.memoryMiB) ?? 0;
@@ -163,7 +163,7 @@ export function raiseMemory(f: Facts): Plan | undefined {
 export function templateMemory(f: Facts): Plan | undefined {
   const [latchedMiB, neededMiB] = [followingMemoryMiB(f.cluster), neededMemoryMiB(f.observed)];
   if (latchedMiB === undefined || neededMiB === undefined) return undefined;
-  if (f.voterCount < f.places || !f.voters.every(isHealthy)) return undefined;
+  if (f.voterCount < f.targetVoters || !f.voters.every(isHealthy)) return undefined;
   const leastMiB = f.status.memoryRefusal === undefined ? latchedMiB : 0;
   const requestMiB = ({ pod }: ObservedMember): number =>
     Math.max(leastMiB, Math.min(neededMiB, Math.floor(pod?.memory?.grantedMiB ?? latchedMiB)));

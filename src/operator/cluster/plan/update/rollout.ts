@@ -124,7 +124,7 @@ export function surplus(f: Facts): ObservedMember[] {
       m.name === f.status.seed,
     ].reduce<number>((sum, digit) => rest.length * sum + Number(digit), 0);
   const leaving: ObservedMember[] = [];
-  for (let count = f.voterCount; count > f.places; count--) {
+  for (let count = f.voterCount; count > f.targetVoters; count--) {
     const rest = f.voters.filter((m) => !leaving.includes(m));
     const order = rest.toSorted(
       (a, b) => worth(a, rest) - worth(b, rest) || (a.name < b.name ? 1 : -1),

@@ -138,7 +138,7 @@ export function update(f: Facts): Plan | undefined {
   if (!f.voters.some(isDue)) return undefined;
   // Add missing members first. They start with the new template and help to keep the quorum: two
   // members of three cannot afford a restart.
-  if (f.voterCount < f.places) return undefined;
+  if (f.voterCount < f.targetVoters) return undefined;
   const leaving = surplus(f);
   if (leaving.length > 0 && !restartsFirst(f)) return undefined;
   const isHeld = heldTemplate(f) !== undefined;
