@@ -52,6 +52,14 @@ export function returnMemoryWhenQuiet(logger: Logger): void {
   const schedule = new ReturnSchedule(process.memoryUsage.rss());
   let before = performance.eventLoopUtilization();
   let trim: (() => void) | undefined;
+  const collect = async (step: Step): Promise<void> => {
+    try {
+      if (step === "collectYoung") exposeCollector()({ type: "minor" });
+      if (step === "collectAll") await collectInSteps();
+    } catch (error) {
+      logger.warn("cannot collect garbage at rest", { error: messageOf(error) });
+    }
+  };
   setInterval(() => {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
@@ -59,8 +67,7 @@ export function returnMemoryWhenQuiet(logger: Logger): void {
     try {
       const step = schedule.dueStep(process.memoryUsage.rss(), utilization);
       if (step === undefined) return;
-      if (step === "collectYoung") exposeCollector()({ type: "minor" });
-      if (step === "collectAll") collectInSteps().catch(() => undefined);
+      void collect(step);
       // Loading takes as long as a trim, so each gets its own turn.
       if (trim === undefined) trim = loadTrim();
       else trim();

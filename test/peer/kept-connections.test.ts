@@ -8,18 +8,17 @@ import { authority, leaf, writePair, writeText } from "../../rigs/certificates.t
 import { askPeer, PeerAgents } from "../../src/peer/index.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
 import { tempDir } from "../server/rig.ts";
+import { files } from "../tls/rig.ts";
 import { quiet } from "./rig.ts";
 
 test("requests with TLS share a connection, but not across names or a renewal", async (t) => {
   await using dir = await tempDir();
   const ca = authority("members");
-  const files = {
+  const own = files({
     ...writePair(dir.path, "own", leaf(ca, { commonName: "first" })),
     trustedCaFile: writeText(dir.path, "ca.crt", ca.cert),
-    ...{ clientCertFile: undefined, clientKeyFile: undefined, crlFile: undefined },
-    ...{ clientCertAuth: true, allowedCns: [], allowedHostnames: [] },
-    ...{ minVersion: "TLSv1.2" as const, maxVersion: undefined, cipherSuites: [] },
-  };
+    clientCertAuth: true,
+  });
   const { cert, key } = leaf(ca, { hosts: ["127.0.0.1"] });
   await using server = createServer({ cert, key, ca: ca.cert, requestCert: true }, (_, response) =>
     response.end(),
@@ -30,7 +29,7 @@ test("requests with TLS share a connection, but not across names or a renewal", 
   const { port } = server.address() as AddressInfo;
   const agents = new PeerAgents(1, 60_000);
   t.after(() => agents.destroy());
-  const tls = new TlsContexts({ files, logger: quiet });
+  const tls = new TlsContexts({ files: own, logger: quiet });
   const ask = (host = "127.0.0.1"): Promise<unknown> =>
     askPeer(`https://${host}:${port}`, { path: "/", timeoutMs: 60_000, tls, agents });
 
