@@ -13,6 +13,7 @@ import { noMetrics } from "../../src/peer/settings.ts";
 import type { Clock, Logger } from "../../src/ports/index.ts";
 import { parseServerConfig } from "../../src/server/config/index.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
+import { files } from "../tls/rig.ts";
 import { holds, message, one, quiet, Rig, testCluster, two } from "./rig.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-refusal-"));
@@ -22,17 +23,15 @@ const trustedCaFile = writeText(folder, "ca.crt", ca.cert);
 
 /** A member with this certificate CN that accepts the CN `allowed`. Its log is captured. */
 async function member(id: typeof one, commonName: string, allowed: string, clock?: Clock) {
-  const files = {
+  const own = files({
     ...writePair(folder, `${commonName}-${allowed}`, leaf(ca, { commonName })),
-    ...{ clientCertFile: undefined, clientKeyFile: undefined, trustedCaFile },
-    ...{ clientCertAuth: true, crlFile: undefined, allowedCns: [allowed], allowedHostnames: [] },
-    ...{ minVersion: "TLSv1.2" as const, maxVersion: undefined, cipherSuites: [] },
-  };
+    ...{ trustedCaFile, clientCertAuth: true, allowedCns: [allowed] },
+  });
   const lines: string[] = [];
   const warn: Logger["warn"] = (msg, fields) => void lines.push(`${msg}: ${fields?.["error"]}`);
   const logger: Logger = { ...quiet, warn, child: () => logger };
   const times = { dialRetryMs: 1, dialRetryMaxMs: 2, refusedRetryMaxMs: 64, probeIntervalMs: 5 };
-  const tls = new TlsContexts({ files, logger });
+  const tls = new TlsContexts({ files: own, logger });
   const probed: (typeof one)[] = [];
   const metrics = { ...noMetrics, roundTrip: (peer: typeof one) => void probed.push(peer) };
   const more = { tls, logger, times, metrics, ...(clock && { clock }) };
@@ -120,21 +119,17 @@ test("a chain that is not trusted, has expired or is missing is refused in Go's 
 });
 
 test("a certificate that names one local address is taken when its member dials from there", async () => {
-  const files = (name: string, hosts: string[]) => ({
-    ...writePair(folder, name, leaf(ca, { hosts })),
-    ...{ clientCertFile: undefined, clientKeyFile: undefined, trustedCaFile },
-    ...{ clientCertAuth: true, crlFile: undefined, allowedCns: [], allowedHostnames: [] },
-    ...{ minVersion: "TLSv1.2" as const, maxVersion: undefined, cipherSuites: [] },
-  });
+  const filesOf = (name: string, hosts: string[]) =>
+    files({ ...writePair(folder, name, leaf(ca, { hosts })), trustedCaFile, clientCertAuth: true });
   const lines: string[] = [];
   const warn: Logger["warn"] = (_msg, fields) => void lines.push(String(fields?.["error"]));
   const logger: Logger = { ...quiet, warn, child: () => logger };
-  const tls = new TlsContexts({ files: files("a", ["127.0.0.1"]), logger });
+  const tls = new TlsContexts({ files: filesOf("a", ["127.0.0.1"]), logger });
   const a = await new Rig(one, testCluster, [], { tls, logger, checksAddress: true }).listen(
     "https://127.0.0.1:0",
   );
   a.transport.addPeer(two, ["http://127.0.0.1:1"]);
-  const bound = new TlsContexts({ files: files("b", ["127.0.0.2"]), logger: quiet });
+  const bound = new TlsContexts({ files: filesOf("b", ["127.0.0.2"]), logger: quiet });
   for (const from of [undefined, "127.0.0.2"]) {
     const b = new Rig(two, testCluster, [], { tls: bound, localAddress: from });
     b.transport.addPeer(one, [a.url]);
