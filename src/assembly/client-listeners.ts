@@ -143,9 +143,9 @@ export class ClientListeners {
 
   #serveHttp1(socket: Socket): void {
     const { direct, clock } = this.#options;
-    const handOver = (): void => void this.#http.emit("connection", socket);
-    if (direct === undefined) handOver();
-    else serveDirectly(socket, direct, clock, handOver);
+    const passOn = (): void => void this.#http.emit("connection", socket);
+    if (direct === undefined) passOn();
+    else serveDirectly(socket, direct, clock, passOn);
   }
 
   #pageServer(onHttp1: (socket: Socket) => void, answer: HttpListener): RpcServer {

@@ -71,7 +71,7 @@ import { openTracing } from "./tracing.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
 /** The leadership transfer and the draining of calls together take well under 1.5 s. */
-const handOverMs = 500;
+const leaderTransferMs = 500;
 const drainMs = 400;
 /** An archiver's stream gets the rest of the log after the other calls have ended. */
 const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2500 };
@@ -445,7 +445,7 @@ class ServerProcess {
       return;
     }
     this.#member.leadership
-      .handOver(handOverMs)
+      .transfer(leaderTransferMs)
       .finally(() => this.#end(signal))
       .catch((error: Error) => this.#fatal(error));
   }

@@ -1,5 +1,5 @@
 /**
- * The server side of gRPC: HTTP/2 frames on net and TLS sockets, HTTP/1.x handed over. It knows
+ * The server side of gRPC: HTTP/2 frames on net and TLS sockets, HTTP/1.x passed on. It knows
  * nothing about etcd: methods are functions from bytes to bytes.
  *
  *   const server = new RpcServer({ methods, clock, logger, onHttp1 });

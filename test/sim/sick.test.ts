@@ -21,10 +21,10 @@ class SickStory extends Story {
   }
 
   /** The sums of all members' counts. */
-  get counts(): { outs: number; handOvers: number } {
-    const sum = (name: "outs" | "handOvers"): number =>
+  get counts(): { outs: number; transfers: number } {
+    const sum = (name: "outs" | "transfers"): number =>
       this.w.list.reduce((n, { member }) => n + (member?.health.counts[name] ?? 0), 0);
-    return { outs: sum("outs"), handOvers: sum("handOvers") };
+    return { outs: sum("outs"), transfers: sum("transfers") };
   }
 
   /** Cuts the link between two members in both directions. */
@@ -49,7 +49,7 @@ class SickStory extends Story {
 }
 
 const allKeys = rpcpb.newRangeRequest({ key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
-const nothingMoved = { outs: 0, handOvers: 0 };
+const nothingMoved = { outs: 0, transfers: 0 };
 
 for (const [role, slot] of [
   ["leader", 1],
@@ -65,7 +65,7 @@ for (const [role, slot] of [
     await story.within(3000, () => story.states.join("") === "");
     assert.equal(story.member(slot).kv.revision, story.member(3).kv.revision);
     await story.pass(60_000);
-    assert.deepEqual(story.counts, { outs: 1, handOvers: slot === 1 ? 1 : 0 });
+    assert.deepEqual(story.counts, { outs: 1, transfers: slot === 1 ? 1 : 0 });
   });
 
   test(`a ${role} with 200 ms a sync serves its own clients at the others' speed`, async () => {
@@ -75,7 +75,7 @@ for (const [role, slot] of [
     assert.ok((await story.write(slot, 30_000)) < 20);
     assert.equal(story.states[slot - 1], "DiskSlow");
     assert.notEqual(story.leader, slot);
-    assert.deepEqual(story.counts, { outs: 0, handOvers: slot === 1 ? 1 : 0 });
+    assert.deepEqual(story.counts, { outs: 0, transfers: slot === 1 ? 1 : 0 });
     story.host(slot).disk.faults.slowUs = 0;
     await story.within(3000, () => story.states.join("") === "");
   });
@@ -157,11 +157,11 @@ test("a slow member that gets the leadership back keeps it for five minutes", as
   await story.within(15_000, () => story.leader !== 1 && story.leader !== undefined);
   await story.lead(1);
   await story.pass(280_000);
-  assert.deepEqual([story.leader, story.counts.handOvers], [1, 1]);
+  assert.deepEqual([story.leader, story.counts.transfers], [1, 1]);
   await story.within(30_000, () => story.leader !== 1);
 });
 
-test("beside members without reports, a hung leader hands over and keeps its clients", async () => {
+test("beside members without reports, a hung leader transfers its leadership and keeps its clients", async () => {
   using story = await SickStory.of();
   story.likeEtcd.add(2).add(3);
   story.host(1).disk.hang();
@@ -169,7 +169,7 @@ test("beside members without reports, a hung leader hands over and keeps its cli
   assert.equal(story.leader, 1, "no write has shown that the other disks work");
   await story.write(2, 1000);
   assert.notEqual(story.leader, 1);
-  assert.deepEqual([story.states[0], story.counts], ["DiskHung", { outs: 0, handOvers: 1 }]);
+  assert.deepEqual([story.states[0], story.counts], ["DiskHung", { outs: 0, transfers: 1 }]);
 });
 
 test("a learner reports a hung disk, and is no witness for a voter", async () => {
@@ -292,7 +292,7 @@ test("a write txn with reads of 6 s is answered, and takes out only the first me
     const { proposals } = story.member(slot);
     assert.equal(await story.call((reply) => proposals.txn(txn, encoded, reply)), undefined);
   }
-  assert.deepEqual([story.states, story.counts], [["", "", ""], { outs: 1, handOvers: 0 }]);
+  assert.deepEqual([story.states, story.counts], [["", "", ""], { outs: 1, transfers: 0 }]);
 });
 
 for (const trouble of ["slow", "hung"]) {
@@ -307,16 +307,16 @@ for (const trouble of ["slow", "hung"]) {
   });
 }
 
-test("a sick leader of five hands over to the follower that reaches all others", async () => {
+test("a sick leader of five transfers its leadership to the follower that reaches all others", async () => {
   using story = await SickStory.of(5);
   story.part(2, 3);
   story.part(3, 5);
   story.host(1).disk.faults.slowUs = 100_000;
   await story.pass(30_000);
-  assert.deepEqual([story.leader, story.counts.handOvers], [4, 1]);
+  assert.deepEqual([story.leader, story.counts.transfers], [4, 1]);
 });
 
-test("a leader that is out hands over even if that leaves one follower of five without a leader", async () => {
+test("a leader that is out transfers its leadership even if that leaves one follower of five without a leader", async () => {
   using story = await SickStory.of(5);
   story.part(2, 3);
   story.part(4, 5);
@@ -336,7 +336,7 @@ for (const isDead of [false, true]) {
     // A process that is paused keeps its connections, as does a machine that has lost power.
     if (isDead) story.w.world.pause(story.host(2).actor);
     await story.pass(10_000);
-    assert.deepEqual([story.leader === 1, story.counts.handOvers], [isDead, isDead ? 0 : 1]);
+    assert.deepEqual([story.leader === 1, story.counts.transfers], [isDead, isDead ? 0 : 1]);
   });
 }
 

@@ -101,7 +101,7 @@ export const memberCounters: readonly Figure[] = [
   [
     "quoin_member_sick_handovers_total",
     "Transfers of the leadership that this member began because it was sick.",
-    (m) => m.health.counts.handOvers,
+    (m) => m.health.counts.transfers,
   ],
   ["etcd_server_leader_changes_seen_total", "Leader changes seen.", (m) => m.leadership.changes],
   ["etcd_server_proposals_failed_total", "Failed proposals.", (m) => m.counts.proposalsFailed],

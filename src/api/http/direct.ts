@@ -17,12 +17,12 @@ export interface DirectRoute {
 /** While an answer is under way the socket is read on, to notice a client that leaves. Beyond this it is paused. */
 const earlyBytesMax = 64 << 10;
 
-/** `handOver` gets the socket between two requests, with all unanswered bytes put back. It must listen at once. */
+/** `passOn` gets the socket between two requests, with all unanswered bytes put back. It must listen at once. */
 export function serveDirectly(
   socket: Socket,
   route: DirectRoute,
   clock: Pick<Clock, "wallMs">,
-  handOver: (socket: Socket) => void,
+  passOn: (socket: Socket) => void,
 ): void {
   const parser = new WholeRequestParser(socket);
   let answer: DirectAnswer | undefined;
@@ -34,7 +34,7 @@ export function serveDirectly(
     for (const [event, listener] of Object.entries(listeners)) socket.off(event, listener);
     socket.pause();
     socket.unshift(unanswered);
-    handOver(socket);
+    passOn(socket);
     socket.resume();
   };
   const answered = (): void => {

@@ -1,4 +1,4 @@
-// The program of a client thread. It serves the connections that the main thread hands over.
+// The program of a client thread. It serves the connections that the main thread passes to it.
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { createClock } from "../../io/index.ts";
@@ -6,9 +6,9 @@ import type { Fields, Logger } from "../../ports/index.ts";
 import { Forwarder, RpcServer, responseWindow, Share } from "../../rpc/index.ts";
 import { CopiedTls, Listener } from "../../tls/index.ts";
 import {
-  type Handover,
   type NoteFromThread,
   type NoteToThread,
+  type PassedSocket,
   type PortKind,
   plainOnMixedPort,
   type ThreadSettings,
@@ -56,7 +56,7 @@ class ThreadProgram {
       clock: this.#clock,
       logger: this.#logger,
     });
-    port.on("message", (message: ArrayBuffer | Handover) => {
+    port.on("message", (message: ArrayBuffer | PassedSocket) => {
       if (message instanceof ArrayBuffer) forwarder.link.receive(message);
       else this.#adopt(message);
     });
@@ -73,14 +73,14 @@ class ThreadProgram {
     this.#clock.after(tickMs, () => this.#tick());
   }
 
-  #adopt(handover: Handover): void {
-    const { socket, tls } = handover;
+  #adopt(passed: PassedSocket): void {
+    const { socket, tls } = passed;
     if (tls !== undefined) {
       this.#tls ??= new CopiedTls(tls);
       this.#tls.state = tls;
     }
     socket.once("close", () => this.#tell({ kind: "closed" }));
-    this.#listenerFor(handover).adopt(socket);
+    this.#listenerFor(passed).adopt(socket);
   }
 
   #listenerFor({ plain, secure }: PortKind): Listener {

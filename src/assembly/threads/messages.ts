@@ -26,7 +26,7 @@ export interface PortKind {
 }
 
 /** Gives a thread a connection. It travels beside the link, which carries only bytes. */
-export interface Handover extends PortKind {
+export interface PassedSocket extends PortKind {
   readonly socket: Socket;
   /** Set if the thread does not have the newest certificates. */
   readonly tls: ServingState | undefined;
@@ -52,7 +52,7 @@ export type NoteFromThread =
       readonly stats: ServerStats;
       readonly cpuSeconds: number;
     }
-  /** A connection that was handed over has closed. */
+  /** A connection that was passed to the thread has closed. */
   | { readonly kind: "closed" }
   | { readonly kind: "fields"; readonly fields: readonly string[] }
   | {

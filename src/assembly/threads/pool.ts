@@ -24,7 +24,7 @@ const closeMs = 200;
 interface ClientThreadsOptions extends Serving {
   /** The most threads. With 0 this class only owns the main thread's server. */
   readonly threads: number;
-  /** Connections that the main thread serves before it hands any over. */
+  /** Connections that the main thread serves before it passes any to a thread. */
   readonly keptOnMain: number;
   readonly tls: TlsContexts | undefined;
 }
@@ -67,7 +67,7 @@ export class ClientThreads {
         socket.destroy();
         return true;
       }
-      if (isTcp && this.#handOver(socket, port)) return true;
+      if (isTcp && this.#passToThread(socket, port)) return true;
       const { main } = this.#placement;
       main.connections++;
       socket.once("close", () => main.connections--);
@@ -156,7 +156,7 @@ export class ClientThreads {
   }
 
   /** Returns false if the socket stays on the main thread. */
-  #handOver(socket: Socket, port: PortKind): boolean {
+  #passToThread(socket: Socket, port: PortKind): boolean {
     const { clock, tls, logger } = this.#options;
     const place = this.#placement.choose(clock.nowMs());
     if (place === this.#placement.main) return false;

@@ -14,8 +14,8 @@ import {
 } from "../../rpc/index.ts";
 import type { ServingState } from "../../tls/index.ts";
 import {
-  type Handover,
   type NoteFromThread,
+  type PassedSocket,
   type PortKind,
   plainOnMixedPort,
   type Question,
@@ -115,9 +115,9 @@ export class ClientThread {
 
   /** Moves an unread TCP socket to the thread. It is destroyed here. */
   give(socket: Socket, port: PortKind, tls: ServingState | undefined): void {
-    const handover: Handover = { ...port, socket, tls: tls === this.#tls ? undefined : tls };
+    const passed: PassedSocket = { ...port, socket, tls: tls === this.#tls ? undefined : tls };
     // @types/node does not know yet that sockets can be transferred.
-    this.#worker.postMessage(handover, [socket as never]);
+    this.#worker.postMessage(passed, [socket as never]);
     this.#tls = tls ?? this.#tls;
   }
 

@@ -18,7 +18,7 @@ interface SniffOptions {
   onGone(): void;
 }
 
-/** Reads from a socket until its protocol is known, then hands it over. */
+/** Reads from a socket until its protocol is known, then passes it on. */
 export function sniff(socket: net.Socket, options: SniffOptions): void {
   let seen: Buffer | undefined;
 

@@ -419,7 +419,7 @@ const quoin = {
     help: "Exempt new learners from --strict-reconfig-check. A new member waits 1m to be added.",
   }),
   stepAside: flag("quoin-step-aside", "bool", "true", {
-    help: "A member with a hung or slow disk hands over, and sends clients to the healthy members.",
+    help: "A member with a hung or slow disk transfers its leadership, and sends clients to the healthy members.",
   }),
   convertDataDir: flag("quoin-convert-data-dir", "bool", "false", {
     help: "Convert a data directory that etcd has used. etcd cannot open it afterwards.",

@@ -1,6 +1,6 @@
 /**
- * Decides whether this member is sick, and whether it should hand over and send its clients away
- * (src/server/DESIGN.md#sick-members).
+ * Decides whether this member is sick, and whether it should transfer its leadership and send its
+ * clients away (src/server/DESIGN.md#sick-members).
  */
 import type { Cluster, Member } from "../../core/membership/index.ts";
 import {
@@ -49,7 +49,7 @@ const answerIntervals = 3;
 /** A member whose syncs are only slow asks every so many periods. */
 const slowAskPeriods = 4;
 /** A disk that is slow only under a leader's load must not pass the leadership round and round. */
-const slowHandOverPauseMs = 300_000;
+const slowTransferPauseMs = 300_000;
 /** Without a leader, clients are asked to reconnect every so many periods. */
 const leaderlessPeriods = 4;
 
@@ -71,7 +71,7 @@ interface HealthOptions extends Pick<VitalsOptions, "wal" | "appliedIndex" | "on
 
 export class Health {
   /** Since the start, for the metrics page. */
-  readonly counts = { outs: 0, handOvers: 0 };
+  readonly counts = { outs: 0, transfers: 0 };
   /** Whether the member is hung or behind, beside a healthy majority. Its health checks then fail. */
   isAside = false;
   /** Whether gRPC clients are told to connect to other members. Implies `isAside`. */
@@ -98,10 +98,10 @@ export class Health {
   readonly #answers = new Map<MemberId, { readonly answer: Answer; readonly askedMs: number }>();
   readonly #asking = new Set<MemberId>();
   #askedMs = Number.NEGATIVE_INFINITY;
-  #isHandingOver = false;
+  #isTransferring = false;
   /** When the last transfer of the leadership began, and when the last one succeeded. */
   #triedMs = Number.NEGATIVE_INFINITY;
-  #handedOverMs = Number.NEGATIVE_INFINITY;
+  #transferredMs = Number.NEGATIVE_INFINITY;
   #hadLeaderMs = 0;
 
   constructor(deps: HealthOptions) {
@@ -170,9 +170,9 @@ export class Health {
     const isProven = this.#isMajority(healthier);
     const cause = isProven || suspected === "DiskHung" ? suspected : undefined;
     this.#setCause(cause);
-    if (cause !== undefined && this.#deps.node.isLeader) this.#handOver(cause, healthier);
+    if (cause !== undefined && this.#deps.node.isLeader) this.#transferLeadership(cause, healthier);
     // Clients that move log in again, and a transfer of the leadership would lose those requests.
-    if (this.#isHandingOver && clock.nowMs() - this.#triedMs < this.#periodMs / 2) return;
+    if (this.#isTransferring && clock.nowMs() - this.#triedMs < this.#periodMs / 2) return;
     this.#setAside(isProven && cause !== "DiskSlow");
   }
 
@@ -298,19 +298,19 @@ export class Health {
     };
   }
 
-  #handOver(cause: Cause, healthier: readonly MemberId[]): void {
+  #transferLeadership(cause: Cause, healthier: readonly MemberId[]): void {
     const { leadership, clock, logger } = this.#deps;
-    if (this.#isHandingOver || clock.nowMs() - this.#triedMs < this.#intervalMs(cause)) return;
-    if (cause === "DiskSlow" && clock.nowMs() - this.#handedOverMs < slowHandOverPauseMs) return;
+    if (this.#isTransferring || clock.nowMs() - this.#triedMs < this.#intervalMs(cause)) return;
+    if (cause === "DiskSlow" && clock.nowMs() - this.#transferredMs < slowTransferPauseMs) return;
     const target = this.#successor(this.#electors(cause, healthier));
     if (target === undefined) return;
     logger.warn("this leader is sick; handing over", { cause, to: hexId(target) });
-    this.#isHandingOver = true;
+    this.#isTransferring = true;
     this.#triedMs = clock.nowMs();
-    this.counts.handOvers++;
+    this.counts.transfers++;
     leadership.move(target, (error) => {
-      this.#isHandingOver = false;
-      if (error === undefined) this.#handedOverMs = clock.nowMs();
+      this.#isTransferring = false;
+      if (error === undefined) this.#transferredMs = clock.nowMs();
     });
   }
 

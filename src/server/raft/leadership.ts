@@ -114,7 +114,7 @@ export class Leadership {
    * If this member leads, transfers leadership to the most up-to-date active voter. Resolves on
    * success, on timeout, or at once if there is no such voter.
    */
-  async handOver(timeoutMs: number): Promise<void> {
+  async transfer(timeoutMs: number): Promise<void> {
     const transferee = this.#transferee();
     if (transferee === undefined) return;
     await new Promise<void>((resolve) => this.move(transferee, () => resolve(), timeoutMs));

@@ -78,7 +78,7 @@ async function requireRoom(engine: Reclaimed, request: Reclaim, liveBytes: numbe
   }
   keptBytes += Math.max(0, tableBytes - (await tableBytesIn(engine, request)));
   // RocksDB reserves space for the table that it writes (Compaction::OutputFilePreallocationSize), and
-  // tables above the bottom may be twice as large. With less room, ext4 hands over all that it has.
+  // tables above the bottom may be twice as large. With less room, ext4 allocates all that it has.
   // That harms only other writers.
   const hasMiddle =
     tableBytes > 4 * defaultTableBytes || tables.some((t) => t.level > 0 && t.level < bottomLevel);

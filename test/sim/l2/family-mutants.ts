@@ -340,7 +340,7 @@ export const familyMutants: readonly ServerMutant[] = [
   {
     name: "hung-leader-stays",
     seed: "sick/mutant/2",
-    breaks: "a leader whose disk hangs hands over",
+    breaks: "a leader whose disk hangs transfers its leadership",
     file: "server/health/health.ts",
     find: "cause !== undefined && this.#deps.node.isLeader",
     put: "false",

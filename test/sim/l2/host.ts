@@ -144,7 +144,7 @@ export class Host {
     this.stopping = true;
     this.#cluster.world.note("stop", actor);
     const end = async () => {
-      await member.leadership.handOver(500);
+      await member.leadership.transfer(500);
       await member.stop();
     };
     end().then(

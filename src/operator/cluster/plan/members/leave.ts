@@ -16,7 +16,7 @@ import {
 } from "../facts.ts";
 import { isRetirement } from "../loss.ts";
 import type { LatchSet, Plan } from "../types.ts";
-import { handOver } from "../update/template.ts";
+import { transferLeadership } from "../update/template.ts";
 import { lowerQuota } from "./other-storage.ts";
 
 /** A voter to replace. `cause` and `what` go into status.replacing. */
@@ -73,7 +73,7 @@ export function leave(f: Facts, nominee?: Nominee, surplus?: ObservedMember): Pl
   if (member !== f.leader) return removal;
   // If all others are sick, a leader that is neither lost nor surplus is the best member there is.
   const wait = waitPlan(reason, `waiting for a member that can lead in place of ${name}`);
-  return handOver(f, member) ?? (replaced && isRetirement(replacing) ? wait : removal);
+  return transferLeadership(f, member) ?? (replaced && isRetirement(replacing) ? wait : removal);
 }
 
 /** What status.replacing should be. After the removal it stays until the successor votes. */

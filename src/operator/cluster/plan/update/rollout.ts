@@ -119,7 +119,7 @@ export function surplus(f: Facts): ObservedMember[] {
       !setStale(f, m),
       zoneOf(m) !== undefined,
       isInPreferredZone(f, m),
-      // A leader hands over before it restarts, and that must not change who stays.
+      // A leader transfers its leadership before it restarts, and that must not change who stays.
       m === f.leader && !podStale(m),
       m.name === f.status.seed,
     ].reduce<number>((sum, digit) => rest.length * sum + Number(digit), 0);

@@ -171,7 +171,7 @@ export function update(f: Facts): Plan | undefined {
     );
   }
   if (mayRetemplate && setStale(f, next)) return rollPod(f, next);
-  return (next === f.leader ? handOver(f, next) : undefined) ?? restartPod(next);
+  return (next === f.leader ? transferLeadership(f, next) : undefined) ?? restartPod(next);
 }
 
 /** Surplus members stay until the last restart has succeeded. */
@@ -186,7 +186,7 @@ const unhealthyProblem = (members: readonly ObservedMember[]): Problem => ({
 });
 
 /** Moves the leadership to a voter that is well: a restarted one, in the preferred zone if possible. Undefined if there is none. */
-export function handOver(f: Facts, from: ObservedMember): Plan | undefined {
+export function transferLeadership(f: Facts, from: ObservedMember): Plan | undefined {
   const candidates = f.voters
     .filter((m) => m !== from && isWell(m))
     .sort((a, b) => Number(isInPreferredZone(f, b)) - Number(isInPreferredZone(f, a)));
