@@ -43,7 +43,7 @@ export interface Gap extends TimeRange {
 }
 
 /** Replays from one base to the next have given that base's revision and HashKV. */
-export interface ProvenWindow extends TimeRange {
+export interface ProvenRange extends TimeRange {
   /** How long the newest of them took to load its base and replay the log. */
   readonly restoreSeconds: number;
 }
@@ -81,7 +81,7 @@ export interface ArchiverStatus {
   readonly verifiedBaseTime?: string;
   /** The newest five, newest first. */
   readonly gaps?: readonly Gap[];
-  readonly proven?: ProvenWindow;
+  readonly proven?: ProvenRange;
   /** Set while the newest proof has failed. */
   readonly proofProblem?: string;
   /** Why no proof runs. */

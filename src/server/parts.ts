@@ -236,7 +236,7 @@ function createAdmission(
     applier,
     propose: (data) => loop.propose(data),
     timeoutMs: requestTimeoutMs(options),
-    windowMs: options.shareMs,
+    workWindowMs: options.shareMs,
   });
 }
 

@@ -42,7 +42,7 @@ export interface ArchiveBase {
 }
 
 /** Every time from `fromMs` to `toMs` can be restored. Until the log reaches the first base's time, that is none. */
-export interface ArchiveWindow {
+export interface ArchiveStretch {
   readonly history: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -67,9 +67,9 @@ export interface ArchivedHistory extends HistoryLog {
   readonly sealed: readonly string[];
   /** Oldest first. More than one run means that a segment is missing. */
   readonly runs: readonly LogRun[];
-  readonly windows: readonly ArchiveWindow[];
+  readonly stretches: readonly ArchiveStretch[];
   readonly proofs: readonly StoredProof[];
-  /** Set if segments cannot be of one log. The history then has no window. */
+  /** Set if segments cannot be of one log. The history then has no stretch. */
   readonly contradiction?: string;
 }
 
@@ -189,7 +189,7 @@ function historyOf(
       return { manifest, index, term, timeMs: timeOfBase(manifest) };
     })
     .sort((a, b) => a.index - b.index || sequenceOf(a.manifest) - sequenceOf(b.manifest));
-  return withWindows({
+  return withStretches({
     ...{ ...owner, proofs, bases, rejections, sealed },
     segments: segments.filter((it) => !isRejected(it)),
     rejected: segments.filter(isRejected),
@@ -199,18 +199,20 @@ function historyOf(
 }
 
 /** Works out what the segments and the bases can restore. */
-export function withWindows(history: Omit<ArchivedHistory, "runs" | "windows">): ArchivedHistory {
+export function withStretches(
+  history: Omit<ArchivedHistory, "runs" | "stretches">,
+): ArchivedHistory {
   const { segments } = history;
   const runs = runsOf(segments);
   const contradiction = contradictionIn(segments);
-  const windows = contradiction ? [] : runs.flatMap((run) => windowOf(history, run) ?? []);
-  return { ...history, runs, windows, ...(contradiction && { contradiction }) };
+  const stretches = contradiction ? [] : runs.flatMap((run) => stretchOf(history, run) ?? []);
+  return { ...history, runs, stretches, ...(contradiction && { contradiction }) };
 }
 
-function windowOf(
+function stretchOf(
   { id: history, bases: all, origin }: Pick<ArchivedHistory, "id" | "bases" | "origin">,
   run: LogRun,
-): ArchiveWindow | undefined {
+): ArchiveStretch | undefined {
   const othersMs = Math.max(0, ...(origin?.others ?? []).map(({ endMs }) => endMs));
   const bases = all
     .filter(({ index }) => index >= run.after && index <= run.last)
@@ -235,8 +237,8 @@ function servesFromMs(
   return manifest.archive?.timeMs === undefined ? Math.min(leastMs, run.endMs) : leastMs;
 }
 
-/** Whether the window has any time. */
-export const isOpen = ({ fromMs, toMs }: ArchiveWindow): boolean => fromMs <= toMs;
+/** Whether the stretch has any time. */
+export const isOpen = ({ fromMs, toMs }: ArchiveStretch): boolean => fromMs <= toMs;
 
 export const manifestsOf = ({ backups }: ArchiveContents): Manifest[] =>
   backups.filter(hasManifest).map(({ manifest }) => manifest);
@@ -254,8 +256,8 @@ export function ofFamily(
 }
 
 /** In the order of their histories, and within one in the order of its log. */
-export const windowsOf = ({ histories }: Pick<ArchiveContents, "histories">): ArchiveWindow[] =>
-  histories.flatMap(({ windows }) => windows);
+export const stretchesOf = ({ histories }: Pick<ArchiveContents, "histories">): ArchiveStretch[] =>
+  histories.flatMap(({ stretches }) => stretches);
 
 /** The archive grows until this time: its writer has promised a segment by then. */
 export const dueMsOf = ({

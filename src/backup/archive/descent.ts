@@ -159,15 +159,15 @@ function ends(
   return areOneLine(later, earlier) || !(isOfOlderLine(later, earlier) || all.some(isRivalOf));
 }
 
-/** The histories with a window that no later one with a window has ended, in their order. */
+/** The histories with a stretch that no later one with a stretch has ended, in their order. */
 export function headsOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
-  const usable = histories.filter(({ windows }) => windows.length > 0);
+  const usable = histories.filter(({ stretches }) => stretches.length > 0);
   return usable.filter((it) => !usable.some((later) => ends(later, it, histories)));
 }
 
 /** For each line among `histories`, the one whose log reaches furthest. */
 export function linesOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
-  const lastOf = ({ windows }: ArchivedHistory): number => windows.at(-1)?.run.last ?? 0;
+  const lastOf = ({ stretches }: ArchivedHistory): number => stretches.at(-1)?.run.last ?? 0;
   const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
     lastOf(a) > lastOf(b) || (lastOf(a) === lastOf(b) && isLater(a, b));
   return histories.filter(

@@ -1,7 +1,7 @@
 /** Decides which bases and which log a schedule's archive keeps. Does no I/O. */
 
 import { baseName } from "../object-keys.ts";
-import type { ArchiveBase, ArchiveContents, ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import type { ArchiveBase, ArchiveContents, ArchivedHistory, ArchiveStretch } from "./contents.ts";
 import { endOf, headsOf, isLater } from "./descent.ts";
 import { isLocked } from "./merge.ts";
 import { historyKey, rejectionKey } from "./names.ts";
@@ -47,30 +47,33 @@ function firstOfEach(bases: readonly ArchiveBase[], periodMs: number): ArchiveBa
 
 /** Corrects a time of a history whose clock was ahead: it had ended when the one that replaced it began. */
 function datedBy(history: ArchivedHistory, { histories }: ArchiveContents, nowMs: number) {
-  const next = histories.find((it) => isLater(it, history) && it.windows.length > 0);
+  const next = histories.find((it) => isLater(it, history) && it.stretches.length > 0);
   const isEnded = next !== undefined && !headsOf(histories).includes(history);
   return (ms: number): number =>
     isEnded && ms > nowMs + graceMs ? Math.min(ms, Date.parse(next.beginTime)) : ms;
 }
 
-/** The windows that reach into the wanted time. The newest one always stays, like the newest backup. */
-function wantedWindows(
+/** The stretches that reach into the wanted time. The newest one always stays, like the newest backup. */
+function wantedStretches(
   catalog: ArchiveContents,
   { nowMs, windowMs }: ExpiryRules,
-): ArchiveWindow[] {
-  const ends = headsOf(catalog.histories).flatMap(({ windows }) => windows.slice(-1));
+): ArchiveStretch[] {
+  const ends = headsOf(catalog.histories).flatMap(({ stretches }) => stretches.slice(-1));
   // Of two live clusters, the one that has been silent for a whole window expires.
   const newest = ends.sort((a, b) => a.toMs - b.toMs).at(-1);
   return catalog.histories.flatMap((history) => {
     const dated = datedBy(history, catalog, nowMs);
-    return history.windows.filter(
+    return history.stretches.filter(
       (it) => windowMs === undefined || dated(it.toMs) >= nowMs - windowMs || it === newest,
     );
   });
 }
 
 /** The bases that the start of the wanted time needs, oldest first. Empty if no own base is that old. */
-function anchorsOf({ bases }: ArchiveWindow, { nowMs, windowMs, own }: ExpiryRules): ArchiveBase[] {
+function anchorsOf(
+  { bases }: ArchiveStretch,
+  { nowMs, windowMs, own }: ExpiryRules,
+): ArchiveBase[] {
   if (windowMs === undefined) return [];
   const older = bases.filter((it) => own.has(it.manifest.key) && it.timeMs <= nowMs - windowMs);
   const newest = older.at(-1);
@@ -84,8 +87,8 @@ function anchorsOf({ bases }: ArchiveWindow, { nowMs, windowMs, own }: ExpiryRul
 export function neededBases(catalog: ArchiveContents, rules: ExpiryRules): Set<string> {
   const { nowMs, windowMs, own } = rules;
   if (windowMs === undefined && !isGrowing(catalog, nowMs)) return new Set();
-  const needed = wantedWindows(catalog, rules).flatMap((window) => {
-    const ours = window.bases.filter(({ manifest }) => own.has(manifest.key));
+  const needed = wantedStretches(catalog, rules).flatMap((stretch) => {
+    const ours = stretch.bases.filter(({ manifest }) => own.has(manifest.key));
     // The next proof starts from the newest base.
     const newest = ours.slice(-1);
     // Only the archiver knows the window. It expires the log, and then these bases are free.
@@ -93,7 +96,7 @@ export function neededBases(catalog: ArchiveContents, rules: ExpiryRules): Set<s
       return [firstOfEach(ours, graceMs), ours.filter(isExtra), newest].flat();
     const within = ours.filter(({ timeMs }) => timeMs > nowMs - windowMs);
     return [
-      anchorsOf(window, rules),
+      anchorsOf(stretch, rules),
       // While two archivers differ in their recipients, each key restores from its own last base.
       [...new Map(within.map((it) => [String(it.manifest.encryption?.recipients), it])).values()],
       firstOfEach(within, windowMs / periods),
@@ -114,7 +117,7 @@ export function expiredKeys(
   rules: ExpiryRules,
 ): string[][] {
   const { nowMs, windowMs = graceMs } = rules;
-  const wanted = wantedWindows(catalog, rules);
+  const wanted = wantedStretches(catalog, rules);
   const newest = catalog.histories.findLast(({ runs }) => runs.length > 0)?.runs.at(-1);
   const longAgoMs = nowMs - Math.max(windowMs, graceMs);
   // A history whose segments contradict each other is left for a person to look at.
@@ -123,10 +126,10 @@ export function expiredKeys(
     const { id, runs, segments, proofs, beginTime } = history;
     const dated = datedBy(history, catalog, nowMs);
     const expired = runs.flatMap((run) => {
-      const window = wanted.find((it) => it.run === run);
-      const beforeMs = window === undefined && run === newest ? longAgoMs : nowMs - windowMs;
-      const first = window && (anchorsOf(window, rules)[0] ?? window.bases[0]);
-      const candidates = window === undefined ? run.segments : run.segments.slice(0, -1);
+      const stretch = wanted.find((it) => it.run === run);
+      const beforeMs = stretch === undefined && run === newest ? longAgoMs : nowMs - windowMs;
+      const first = stretch && (anchorsOf(stretch, rules)[0] ?? stretch.bases[0]);
+      const candidates = stretch === undefined ? run.segments : run.segments.slice(0, -1);
       const stays = candidates.findIndex(
         (it) =>
           dated(it.endMs) >= beforeMs ||

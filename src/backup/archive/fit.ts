@@ -48,8 +48,8 @@ export async function checkFit(
   if (targetMs !== undefined && mark !== undefined && mark.latestMs > targetMs) {
     // The time of a base without the member's own is only a Job's word.
     const isVouchedFor = archive?.timeMs !== undefined || mark.earliestMs === 0;
-    // The window begins by the clock of the base's member, and the mark may be another's.
-    const isFirst = history.windows.some(({ bases }) => bases[0]?.manifest.key === key);
+    // The stretch begins by the clock of the base's member, and the mark may be another's.
+    const isFirst = history.stretches.some(({ bases }) => bases[0]?.manifest.key === key);
     if (mark.earliestMs > targetMs + (isFirst ? toleranceMs : 0) || !isVouchedFor) {
       throw new BackupError(
         "TargetUnavailable",

@@ -4,15 +4,15 @@ export {
   type ArchiveBase,
   type ArchiveContents,
   type ArchivedHistory,
-  type ArchiveWindow,
+  type ArchiveStretch,
   dueMsOf,
   isOpen,
   manifestsOf,
   noContents,
   ofFamily,
   readArchive,
-  windowsOf,
-  withWindows,
+  stretchesOf,
+  withStretches,
 } from "./contents.ts";
 export * from "./descent.ts";
 export { checkFit, lastSureIndex } from "./fit.ts";
@@ -52,7 +52,7 @@ export { writeRejection } from "./rejections.ts";
 export {
   type ArchivedState,
   choiceOfBackup,
-  choiceOfWindow,
+  choiceOfStretch,
   described,
   keysOf,
   type ResolvedTarget,

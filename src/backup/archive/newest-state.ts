@@ -3,7 +3,7 @@
 import { utcText } from "../../lib/moment.ts";
 import { newestFirst, sequenceOf } from "../catalog/family.ts";
 import type { Manifest } from "../types.ts";
-import type { ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import type { ArchivedHistory, ArchiveStretch } from "./contents.ts";
 import {
   ancestryOf,
   areApart,
@@ -21,15 +21,16 @@ import { contradiction } from "./read.ts";
 import {
   type ArchivedState,
   choiceOfBackup,
-  choiceOfWindow,
+  choiceOfStretch,
   resolvedIn,
   SeveralLines,
   unavailable,
 } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
 
-const lastWindow = ({ windows }: ArchivedHistory): ArchiveWindow => windows.at(-1) as ArchiveWindow;
-const choiceOf = (it: ArchivedHistory): string => choiceOfWindow(lastWindow(it), it);
+const lastStretch = ({ stretches }: ArchivedHistory): ArchiveStretch =>
+  stretches.at(-1) as ArchiveStretch;
+const choiceOf = (it: ArchivedHistory): string => choiceOfStretch(lastStretch(it), it);
 const twoClusters = "Several clusters of this name were alive at the same time";
 
 /** `backups` are the verified ones that a restore may take instead. Throws BackupError. */
@@ -45,7 +46,7 @@ export function newestState(
   // Whoever restores from this storage has chosen, also if the result archives no log.
   const isChosen =
     backup?.origin?.line?.parent !== undefined &&
-    among.every((it) => it.windows.length === 0 || areApart(backup, it));
+    among.every((it) => it.stretches.length === 0 || areApart(backup, it));
   if (lines.length > 1 && !isChosen) throw new SeveralLines(twoClusters, lines.map(choiceOf));
   const undecided = isChosen ? backups.filter((it) => !areApart(it, backup)) : backups;
   for (const line of lines) assertNoRival(line, among, undecided);
@@ -57,7 +58,7 @@ export function newestState(
     const warnings = unreached(newer, advice);
     return { resolved: undefined, ...(head && backup && { backup }), among, warnings };
   }
-  const { run, bases, toMs } = lastWindow(head);
+  const { run, bases, toMs } = lastStretch(head);
   const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
   const newer = among.filter((it) =>
     areOneLine(it, head) ? endOf(it).last > run.last : isAfter(it, head),
@@ -96,7 +97,7 @@ export const withUnlisted = (
 const isAfter = (history: ArchivedHistory, head: ArchivedHistory): boolean =>
   history === head ||
   isLater(history, head) ||
-  (history.windows.length === 0 && growthSince(history, head) === "Grown");
+  (history.stretches.length === 0 && growthSince(history, head) === "Grown");
 
 /** A rival's backup counts for as long as the window reaches back to it. */
 function assertNoRival(
@@ -115,10 +116,10 @@ function assertNoRival(
 /** Throws if newer log is broken. Log that has never had a base only gives a warning. */
 function unreached(newer: readonly ArchivedHistory[], advice: string): string[] {
   return newer.flatMap((history) => {
-    const { id, bases, hasDamagedBase, runs, rejected, windows } = history;
+    const { id, bases, hasDamagedBase, runs, rejected, stretches } = history;
     if (history.contradiction !== undefined) throw contradiction(history.contradiction, id);
     const { last, endMs } = endOf(history);
-    if (runs.length + rejected.length === 0 || last === windows.at(-1)?.run.last) return [];
+    if (runs.length + rejected.length === 0 || last === stretches.at(-1)?.run.last) return [];
     const what = `History ${id} has log up to ${utcText(endMs)}`;
     const isBroken =
       hasDamagedBase ||
@@ -137,11 +138,11 @@ function unreached(newer: readonly ArchivedHistory[], advice: string): string[] 
 function replacedBy(head: ArchivedHistory, among: readonly ArchivedHistory[]): string[] {
   const line = among.filter((it) => areOneLine(it, head));
   const older = among.findLast(
-    (it) => it.windows.length > 0 && isLater(head, it) && !line.includes(it),
+    (it) => it.stretches.length > 0 && isLater(head, it) && !line.includes(it),
   );
   if (older === undefined) return [];
-  const [[, now], [, before]] = [revisionsOf(lastWindow(head)), revisionsOf(lastWindow(older))];
-  const time = new Date(lastWindow(older).toMs).toISOString();
+  const [[, now], [, before]] = [revisionsOf(lastStretch(head)), revisionsOf(lastStretch(older))];
+  const time = new Date(lastStretch(older).toMs).toISOString();
   const advice = `To get the earlier data, choose --history=${older.id}, or restore to the time ${time}.`;
   const ancestry = ancestryOf(head, among);
   const isRelated =

@@ -1,6 +1,6 @@
 /** The results of replays from one base to a later one. */
 
-import type { ProvenWindow } from "../archive-types.ts";
+import type { ProvenRange } from "../archive-types.ts";
 import type { Lock, Manifest } from "../types.ts";
 import { encodeJson, readFields, timeOfBase } from "./history-record.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
@@ -72,7 +72,7 @@ export async function readProblem(
 export function joinProofs(
   proofs: readonly StoredProof[],
 ):
-  | (Pick<ProofName, "fromMs" | "toMs" | "toIndex"> & Pick<ProvenWindow, "restoreSeconds">)
+  | (Pick<ProofName, "fromMs" | "toMs" | "toIndex"> & Pick<ProvenRange, "restoreSeconds">)
   | undefined {
   const failures = proofs.filter((it) => !it.hasPassed);
   const isRefuted = (it: StoredProof): boolean =>

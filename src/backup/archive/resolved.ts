@@ -5,7 +5,7 @@ import { utcText } from "../../lib/moment.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
-import type { ArchiveBase, ArchivedHistory, ArchiveWindow } from "./contents.ts";
+import type { ArchiveBase, ArchivedHistory, ArchiveStretch } from "./contents.ts";
 import { toleranceMs } from "./descent.ts";
 import { revisionsOf } from "./time-line.ts";
 
@@ -49,29 +49,29 @@ export function resolvedIn(
     ...serving.filter(isDoubted),
   ];
   const [base] = bases;
-  assert(base !== undefined, "a window has a base");
+  assert(base !== undefined, "a stretch has a base");
   return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
 }
 
 export const unavailable = (message: string): BackupError =>
   new BackupError("TargetUnavailable", `${message} Nothing was restored.`);
 
-/** The most windows that a message lists. */
+/** The most stretches that a message lists. */
 export const namedMax = 6;
 
-const spanOf = (window: ArchiveWindow): string =>
-  `revisions ${revisionsOf(window).join(" to ")} (${utcText(window.fromMs)} to ${utcText(window.toMs)})`;
+const spanOf = (stretch: ArchiveStretch): string =>
+  `revisions ${revisionsOf(stretch).join(" to ")} (${utcText(stretch.fromMs)} to ${utcText(stretch.toMs)})`;
 
-export const described = (windows: readonly ArchiveWindow[]): string =>
-  windows
+export const described = (stretches: readonly ArchiveStretch[]): string =>
+  stretches
     .slice(-namedMax)
     .map((it) => `history ${it.history} with ${spanOf(it)}`)
     .join(", ");
 
-/** One line of a refusal: the flag that chooses the window, and what it has. */
-export function choiceOfWindow(window: ArchiveWindow, { clusterID }: ArchivedHistory): string {
-  const keys = keysOf(window.bases.at(-1)?.manifest);
-  return `--history=${window.history} has cluster ${clusterID} with ${spanOf(window)}${keys && `${keys} in its last base`}`;
+/** One line of a refusal: the flag that chooses the stretch, and what it has. */
+export function choiceOfStretch(stretch: ArchiveStretch, { clusterID }: ArchivedHistory): string {
+  const keys = keysOf(stretch.bases.at(-1)?.manifest);
+  return `--history=${stretch.history} has cluster ${clusterID} with ${spanOf(stretch)}${keys && `${keys} in its last base`}`;
 }
 
 export const choiceOfBackup = (it: Manifest): string =>

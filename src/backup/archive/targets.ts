@@ -8,10 +8,10 @@ import type { Manifest } from "../types.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
-  type ArchiveWindow,
+  type ArchiveStretch,
   dueMsOf,
   isOpen,
-  windowsOf,
+  stretchesOf,
 } from "./contents.ts";
 import {
   areConcurrent,
@@ -27,7 +27,7 @@ import { newestState } from "./newest-state.ts";
 import { contradiction } from "./read.ts";
 import {
   type ArchivedState,
-  choiceOfWindow,
+  choiceOfStretch,
   described,
   namedMax,
   type ResolvedTarget,
@@ -55,20 +55,20 @@ export function resolveTarget(
     throw error;
   }
   if (resolved !== undefined) {
-    const rivals = described(windowsOf({ histories: rivalsOf(resolved.history, among) }));
+    const rivals = described(stretchesOf({ histories: rivalsOf(resolved.history, among) }));
     const warnings = rivals ? [`Another cluster of this name was alive too: ${rivals}.`] : [];
     return { resolved, among, warnings };
   }
   assertKnownFormat(catalog);
   const bases = new Set(
-    windowsOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
+    stretchesOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
   );
   const state = newestState(
     among,
     backups.filter((it) => !it.possiblyStale && !bases.has(it.key)),
   );
   if (state.resolved === undefined && target.history !== undefined)
-    throw unavailable(noWindow(catalog));
+    throw unavailable(noStretch(catalog));
   return state;
 }
 
@@ -84,7 +84,7 @@ function narrowed(all: ArchiveContents, id: string): ArchiveContents {
   const histories = all.histories.filter((it) => it.id === id);
   const newer = all.newer.filter(({ key }) => key.endsWith(`/${id}.json`));
   if (histories.length + newer.length > 0) return { ...all, histories, newer };
-  const others = described(windowsOf(all));
+  const others = described(stretchesOf(all));
   throw unavailable(`The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`);
 }
 
@@ -92,38 +92,38 @@ function assertKnownFormat({ newer }: ArchiveContents): void {
   for (const { key, format } of newer) throw newerFormat(key, format);
 }
 
-const noWindow = ({ histories }: ArchiveContents): string =>
+const noStretch = ({ histories }: ArchiveContents): string =>
   histories.length === 0
     ? "No log is archived for this cluster, so only its backups can be restored. List them, and name one by its key."
     : "The archived log has no usable base, so only backups can be restored.";
 
-const historyOf = ({ histories }: ArchiveContents, window: ArchiveWindow): ArchivedHistory =>
-  histories.find(({ id }) => id === window.history) as ArchivedHistory;
+const historyOf = ({ histories }: ArchiveContents, stretch: ArchiveStretch): ArchivedHistory =>
+  histories.find(({ id }) => id === stretch.history) as ArchivedHistory;
 
 /** Two histories of one log overlap by this much when archivers take turns. More shows a clock that went back. */
 const overlapMsMax = 60_000;
 
 /** Whether a segment ends soon after this time. Otherwise the log's clock may have jumped over it. */
-function wasRunningAt({ run }: ArchiveWindow, timeMs: number): boolean {
+function wasRunningAt({ run }: ArchiveStretch, timeMs: number): boolean {
   const next = run.segments.find(({ endMs }) => endMs >= timeMs);
   return next !== undefined && next.endMs - timeMs <= spanMsOf(next);
 }
 
-/** Undefined if no window has the time. Throws AmbiguousSource if it may mean two states. */
-function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow | undefined {
+/** Undefined if no stretch has the time. Throws AmbiguousSource if it may mean two states. */
+function stretchAt(catalog: ArchiveContents, targetTime: string): ArchiveStretch | undefined {
   const timeMs = Date.parse(targetTime);
-  const begun = windowsOf(catalog).filter((it) => isOpen(it) && it.fromMs <= timeMs);
+  const begun = stretchesOf(catalog).filter((it) => isOpen(it) && it.fromMs <= timeMs);
   const chosen = begun.findLast(({ toMs }) => timeMs <= toMs);
   if (chosen === undefined) return undefined;
   const own = historyOf(catalog, chosen);
-  const others = begun.filter((window) => {
-    const other = historyOf(catalog, window);
+  const others = begun.filter((stretch) => {
+    const other = historyOf(catalog, stretch);
     if (other === own) return false;
     // A rival that has not stored this time yet may have lived through it.
     if (areConcurrent(own, other))
-      return !areOneLine(own, other) && timeMs <= Math.max(window.toMs, dueMsOf(other));
+      return !areOneLine(own, other) && timeMs <= Math.max(stretch.toMs, dueMsOf(other));
     // One has ended the other. So if their times overlap, a clock has gone back.
-    const [earlier, later] = isLater(own, other) ? [window, chosen] : [chosen, window];
+    const [earlier, later] = isLater(own, other) ? [stretch, chosen] : [chosen, stretch];
     if (earlier.toMs < timeMs) return false;
     const allowedMs = areOneLine(own, other) ? overlapMsMax : toleranceMs;
     if (earlier.toMs - later.fromMs <= allowedMs) return false;
@@ -140,26 +140,26 @@ function windowAt(catalog: ArchiveContents, targetTime: string): ArchiveWindow |
       `${targetTime} is after the archive's end. The nearest time that can be restored is ${end}.`,
     );
   }
-  const choices = [...others, chosen].map((it) => choiceOfWindow(it, historyOf(catalog, it)));
+  const choices = [...others, chosen].map((it) => choiceOfStretch(it, historyOf(catalog, it)));
   throw new SeveralLines(`Several histories have ${targetTime}`, choices);
 }
 
 function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
   const timeMs = Date.parse(targetTime);
-  const window = windowAt(catalog, targetTime);
-  if (window !== undefined) {
-    const { run, bases } = window;
+  const stretch = stretchAt(catalog, targetTime);
+  if (stretch !== undefined) {
+    const { run, bases } = stretch;
     const through = run.segments.find(({ endMs }) => endMs >= timeMs)?.last ?? run.last;
     const serving = bases.filter((it) => it.timeMs <= timeMs);
     const point = { targetTime, time: new Date(timeMs).toISOString() };
-    return resolvedIn(historyOf(catalog, window), serving, point, through);
+    return resolvedIn(historyOf(catalog, stretch), serving, point, through);
   }
-  const windows = windowsOf(catalog)
+  const stretches = stretchesOf(catalog)
     .filter(isOpen)
     .sort((a, b) => a.toMs - b.toMs);
-  if (windows.length === 0) throw unavailable(noWindow(catalog));
-  const before = windows.findLast(({ toMs }) => toMs < timeMs)?.toMs;
-  const after = windows
+  if (stretches.length === 0) throw unavailable(noStretch(catalog));
+  const before = stretches.findLast(({ toMs }) => toMs < timeMs)?.toMs;
+  const after = stretches
     .map(({ fromMs }) => fromMs)
     .sort((a, b) => a - b)
     .find((it) => it > timeMs);
@@ -176,24 +176,24 @@ function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
 }
 
 function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedTarget {
-  const windows = windowsOf(catalog);
-  const having = windows.filter(
+  const stretches = stretchesOf(catalog);
+  const having = stretches.filter(
     (it) => revisionsOf(it)[0] <= targetRevision && targetRevision <= revisionsOf(it)[1],
   );
-  const window = having.at(-1);
-  if (window === undefined) {
-    if (windows.length === 0) throw unavailable(noWindow(catalog));
-    const ends = windows.flatMap(revisionsOf).sort((a, b) => a - b);
+  const stretch = having.at(-1);
+  if (stretch === undefined) {
+    if (stretches.length === 0) throw unavailable(noStretch(catalog));
+    const ends = stretches.flatMap(revisionsOf).sort((a, b) => a - b);
     const nearest = [
       ends.findLast((it) => it < targetRevision),
       ends.find((it) => it > targetRevision),
     ];
     throw unavailable(
       `Revision ${targetRevision} is not in the archive. The nearest that can be restored: ` +
-        `${nearest.filter((it) => it !== undefined).join(" and ")}. The archive has ${described(windows)}.`,
+        `${nearest.filter((it) => it !== undefined).join(" and ")}. The archive has ${described(stretches)}.`,
     );
   }
-  const history = historyOf(catalog, window);
+  const history = historyOf(catalog, stretch);
   if (!having.every((it) => shareRevisions(historyOf(catalog, it), history))) {
     throw new BackupError(
       "AmbiguousSource",
@@ -201,7 +201,7 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
         "Choose one with --history, or give a time.",
     );
   }
-  const { run, bases } = window;
+  const { run, bases } = stretch;
   // A base of the very revision may hold later entries that made none, such as a compaction.
   const earlier = bases.filter(({ manifest }) => manifest.revision < targetRevision);
   const serving = earlier.length > 0 ? earlier : bases.slice(0, 1);
@@ -210,16 +210,16 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
 }
 
 function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget {
-  const windows = windowsOf(catalog);
+  const stretches = stretchesOf(catalog);
   if (catalog.histories.length > 1)
     throw new BackupError("InvalidConfig", "--target-index needs --history. Nothing was restored.");
-  for (const window of windows) {
-    const serving = window.bases.filter(({ index }) => index <= targetIndex);
-    if (serving.length > 0 && targetIndex <= window.run.last)
-      return resolvedIn(historyOf(catalog, window), serving, { targetIndex }, targetIndex);
+  for (const stretch of stretches) {
+    const serving = stretch.bases.filter(({ index }) => index <= targetIndex);
+    if (serving.length > 0 && targetIndex <= stretch.run.last)
+      return resolvedIn(historyOf(catalog, stretch), serving, { targetIndex }, targetIndex);
   }
-  if (windows.length === 0) throw unavailable(noWindow(catalog));
-  const entries = windows
+  if (stretches.length === 0) throw unavailable(noStretch(catalog));
+  const entries = stretches
     .slice(-namedMax)
     .map(({ bases, run }) => `${bases[0]?.index} to ${run.last}`);
   throw unavailable(

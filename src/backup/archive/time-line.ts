@@ -1,17 +1,17 @@
 /** Sums up a catalog as the times that can be restored, and those that cannot. Does no I/O. */
 
-import type { Gap, ProvenWindow, TimeRange } from "../archive-types.ts";
+import type { Gap, ProvenRange, TimeRange } from "../archive-types.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
-  type ArchiveWindow,
+  type ArchiveStretch,
   isOpen,
-  windowsOf,
+  stretchesOf,
 } from "./contents.ts";
 import { ancestryOf, endOf, headsOf, linesOf } from "./descent.ts";
 import { joinProofs } from "./proofs.ts";
 
-export interface ListedWindow extends TimeRange {
+export interface ListedStretch extends TimeRange {
   readonly history: string;
   readonly firstRevision: number;
   readonly lastRevision: number;
@@ -20,13 +20,13 @@ export interface ListedWindow extends TimeRange {
 }
 
 export interface TimeLine {
-  /** In order of their starts. Windows of two histories may overlap. */
-  readonly windows: readonly ListedWindow[];
+  /** In order of their starts. Stretches of two histories may overlap. The name is that of the JSON output. */
+  readonly windows: readonly ListedStretch[];
   readonly firstRestorableTime?: string;
   readonly lastRestorableTime?: string;
-  /** Oldest first. The last may follow the last window, if newer log has no base. */
+  /** Oldest first. The last may follow the last stretch, if newer log has no base. */
   readonly gaps: readonly Gap[];
-  readonly proven?: ProvenWindow;
+  readonly proven?: ProvenRange;
   /** Set if the newest proof has failed. */
   readonly proofProblem?: string;
   /** The stored log, without the bases. */
@@ -39,8 +39,8 @@ const rangeOf = (fromMs: number, toMs: number): TimeRange => ({
   to: timeOf(toMs),
 });
 
-/** The revisions that a window can restore. */
-export const revisionsOf = ({ bases, run }: ArchiveWindow): readonly [number, number] => [
+/** The revisions that a stretch can restore. */
+export const revisionsOf = ({ bases, run }: ArchiveStretch): readonly [number, number] => [
   bases[0]?.manifest.revision ?? 0,
   Math.max(run.revision, bases.at(-1)?.manifest.revision ?? 0),
 ];
@@ -48,11 +48,11 @@ export const revisionsOf = ({ bases, run }: ArchiveWindow): readonly [number, nu
 /** Give it the histories of one family. */
 export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLine {
   const { histories } = catalog;
-  const byStart = windowsOf(catalog)
+  const byStart = stretchesOf(catalog)
     .filter(isOpen)
     .sort((a, b) => a.fromMs - b.fromMs);
   const head = linesOf(headsOf(histories)).at(-1);
-  const [first, last] = [byStart[0], head?.windows.findLast(isOpen) ?? byStart.at(-1)];
+  const [first, last] = [byStart[0], head?.stretches.findLast(isOpen) ?? byStart.at(-1)];
   const proofs = histories.flatMap((it) => it.proofs).sort((a, b) => a.timeMs - b.timeMs);
   const proofProblem = proofs.at(-1)?.problem;
   const proven = histories
@@ -60,7 +60,7 @@ export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLin
     .sort((a, b) => (a.to < b.to ? -1 : 1))
     .at(-1);
   return {
-    windows: byStart.map(listedWindow),
+    windows: byStart.map(listedStretch),
     ...(first &&
       last && { firstRestorableTime: timeOf(first.fromMs), lastRestorableTime: timeOf(last.toMs) }),
     gaps: gapsOf(histories, byStart),
@@ -82,43 +82,43 @@ export function completeMsOf(
   for (const id of ancestryOf(history, histories)) {
     const ancestor = histories.find((it) => it.id === id);
     if (ancestor === undefined) continue;
-    const window = ancestor.windows.findLast(isOpen);
-    if (window !== undefined) return Math.min(window.toMs, limitMs);
+    const stretch = ancestor.stretches.findLast(isOpen);
+    if (stretch !== undefined) return Math.min(stretch.toMs, limitMs);
     limitMs = Math.min(limitMs, Date.parse(ancestor.beginTime));
   }
   return undefined;
 }
 
-function listedWindow(window: ArchiveWindow): ListedWindow {
-  const [firstRevision, lastRevision] = revisionsOf(window);
-  const bases = window.bases.map(({ manifest, timeMs }) => ({
+function listedStretch(stretch: ArchiveStretch): ListedStretch {
+  const [firstRevision, lastRevision] = revisionsOf(stretch);
+  const bases = stretch.bases.map(({ manifest, timeMs }) => ({
     key: manifest.key,
     time: timeOf(timeMs),
   }));
   return {
-    history: window.history,
-    ...rangeOf(window.fromMs, window.toMs),
+    history: stretch.history,
+    ...rangeOf(stretch.fromMs, stretch.toMs),
     firstRevision,
     lastRevision,
     bases,
   };
 }
 
-function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly ArchiveWindow[]): Gap[] {
+function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly ArchiveStretch[]): Gap[] {
   const gaps: Gap[] = [];
-  let reached: ArchiveWindow | undefined;
+  let reached: ArchiveStretch | undefined;
   const add = (id: string, toMs: number): void => {
     if (reached === undefined || toMs <= reached.toMs) return;
     gaps.push({ ...rangeOf(reached.toMs, toMs), cause: causeOf(histories, reached.history, id) });
   };
-  for (const window of byStart) {
-    add(window.history, window.fromMs);
-    if (window.toMs >= (reached?.toMs ?? 0)) reached = window;
+  for (const stretch of byStart) {
+    add(stretch.history, stretch.fromMs);
+    if (stretch.toMs >= (reached?.toMs ?? 0)) reached = stretch;
   }
   const newest = histories.map(endOf).findLast(({ endMs }) => endMs > 0);
   if (newest === undefined) return gaps;
-  // The log may pass the start of a window that is not open yet, before anybody looks again.
-  const last = windowsOf({ histories }).findLast(({ history }) => history === newest.history);
+  // The log may pass the start of a stretch that is not open yet, before anybody looks again.
+  const last = stretchesOf({ histories }).findLast(({ history }) => history === newest.history);
   add(newest.history, Math.max(newest.endMs, last?.fromMs ?? 0));
   return gaps;
 }
@@ -138,14 +138,15 @@ function causeOf(
 }
 
 /** Only what can still be restored counts as proven. */
-function provenIn({ proofs, windows }: ArchivedHistory): ProvenWindow | undefined {
+function provenIn({ proofs, stretches }: ArchivedHistory): ProvenRange | undefined {
   const joined = joinProofs(proofs);
-  const window =
-    joined && windows.find(({ run }) => run.after <= joined.toIndex && joined.toIndex <= run.last);
-  if (joined === undefined || window === undefined) return undefined;
+  const stretch =
+    joined &&
+    stretches.find(({ run }) => run.after <= joined.toIndex && joined.toIndex <= run.last);
+  if (joined === undefined || stretch === undefined) return undefined;
   const [fromMs, toMs] = [
-    Math.max(joined.fromMs, window.fromMs),
-    Math.min(joined.toMs, window.toMs),
+    Math.max(joined.fromMs, stretch.fromMs),
+    Math.min(joined.toMs, stretch.toMs),
   ];
   return fromMs < toMs
     ? { ...rangeOf(fromMs, toMs), restoreSeconds: joined.restoreSeconds }

@@ -33,7 +33,7 @@ export function sinceBase(
   const run = history.runs.at(-1);
   const logStart = run?.after ?? history.record?.start.index ?? 0;
   const firstIndex = Math.max(logStart, history.rejected.at(-1)?.last ?? 0);
-  const dated = history.windows.at(-1)?.bases ?? [];
+  const dated = history.stretches.at(-1)?.bases ?? [];
   const bases = history.bases
     .filter(({ index, timeMs }) => index >= firstIndex && timeMs <= nowMs + aheadMsMax)
     .map((base) => dated.find(({ manifest }) => manifest === base.manifest) ?? base);

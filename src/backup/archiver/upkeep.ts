@@ -20,7 +20,7 @@ import {
   rivalsOf,
   type TimeLine,
   timeLineOf,
-  withWindows,
+  withStretches,
   writeSealed,
 } from "../archive/index.ts";
 import { ambiguityIn } from "../choice/choose.ts";
@@ -225,16 +225,16 @@ export class Upkeep {
     for (const it of family.histories) {
       const sealed = it.id === id ? writer.sealing.logs : await readSealed(this.#store, it);
       const bases = basesFor(it, isForAny(this.#store.keys), sealed);
-      histories.push(withWindows({ ...it, bases }));
+      histories.push(withStretches({ ...it, bases }));
     }
     this.timeLine = timeLineOf({ histories });
     const own = histories.find((it) => it.id === id);
     this.history = id;
     this.completeMs = own && completeMsOf(own, histories);
     this.verifiedBaseMs = own?.bases.findLast(({ manifest }) => manifest.verified)?.timeMs;
-    const window = own?.windows.find(({ run }) => run.last === endOf(own).last);
+    const stretch = own?.stretches.find(({ run }) => run.last === endOf(own).last);
     // While clocks disagree, the log may take long to reach the base's time.
-    const isRestorable = window !== undefined && (isOpen(window) || clocks.problem !== undefined);
+    const isRestorable = stretch !== undefined && (isOpen(stretch) || clocks.problem !== undefined);
     this.restorable = isRestorable ? id : undefined;
     return isRestorable;
   }
@@ -293,8 +293,8 @@ function rivalProblem(
 ): string | undefined {
   // Nobody may be left to expire a rival of another lineage or schedule.
   const sinceMs = endOf(history).endMs - windowMs;
-  const rival = rivalsOf(history, histories).findLast(({ windows }) =>
-    windows.some(({ toMs }) => toMs > sinceMs),
+  const rival = rivalsOf(history, histories).findLast(({ stretches }) =>
+    stretches.some(({ toMs }) => toMs > sinceMs),
   );
   if (rival === undefined) return undefined;
   return (

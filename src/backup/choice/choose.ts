@@ -5,7 +5,7 @@ import {
   type ArchivedState,
   resolveTarget,
   SeveralLines,
-  windowsOf,
+  stretchesOf,
   withUnlisted,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
@@ -40,7 +40,7 @@ export interface ChosenState extends ArchivedState {
 export const isVerified = (it: WholeBackup): boolean =>
   it.manifest.verified !== undefined && visibleDamage(it) === undefined;
 
-const hasLog = (line: Line): boolean => windowsOf(line).length > 0;
+const hasLog = (line: Line): boolean => stretchesOf(line).length > 0;
 
 /** Throws BackupError, with TargetUnavailable or AmbiguousSource. */
 export function choose(

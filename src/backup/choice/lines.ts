@@ -58,7 +58,7 @@ function lineOf(id: string, states: readonly StoredState[], known: readonly Mani
     ...(record ?? { id, since: sequenceOf(states[0] as StoredState) }),
     ...{ states, ids, newest: states.at(-1) as StoredState },
     backups: states.filter((it) => "key" in it),
-    histories: states.filter((it) => "windows" in it),
+    histories: states.filter((it) => "stretches" in it),
     lineages: labelled.map(({ lineage }) => lineage),
     family: new Set(labelled.flatMap((it) => [...familyOf(it, known)])),
     places: states.findLast(({ origin }) => origin?.places)?.origin?.places ?? [],

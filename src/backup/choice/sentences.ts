@@ -5,7 +5,7 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   choiceOfBackup,
-  choiceOfWindow,
+  choiceOfStretch,
   endOf,
   SeveralLines,
   standingOf,
@@ -27,11 +27,11 @@ const listed = (all: readonly string[]): string =>
 
 /** The flag that chooses the line's newest state, and what that has. Undefined if it has none. */
 export function newestOf(line: Line, verified?: ReadonlySet<Manifest>): string | undefined {
-  const history = line.histories.findLast(({ windows }) => windows.length > 0);
-  const window = history?.windows.at(-1);
+  const history = line.histories.findLast(({ stretches }) => stretches.length > 0);
+  const stretch = history?.stretches.at(-1);
   const backup = line.backups.findLast((it) => verified?.has(it)) ?? line.backups.at(-1);
-  if (history && window && (backup?.revision ?? 0) <= endOf(history).revision)
-    return choiceOfWindow(window, history);
+  if (history && stretch && (backup?.revision ?? 0) <= endOf(history).revision)
+    return choiceOfStretch(stretch, history);
   return backup && choiceOfBackup(backup);
 }
 

@@ -87,7 +87,7 @@ async function readSide(
     sequence: sequenceOf(it),
     revision: endOf(it).revision,
     history: it.id,
-    isRestorable: it.windows.length > 0,
+    isRestorable: it.stretches.length > 0,
   }));
   const backups = catalog.backups.filter(hasManifest).map((it) => ({
     clusterID: it.manifest.cluster.clusterID,
@@ -95,7 +95,7 @@ async function readSide(
     revision: it.manifest.revision,
     isRestorable: isVerified(it),
   }));
-  const baseless = catalog.histories.slice(-1).filter(({ windows }) => windows.length === 0);
+  const baseless = catalog.histories.slice(-1).filter(({ stretches }) => stretches.length === 0);
   for (const history of baseless) promises.note(history);
   return {
     ...{ cluster, place, name: nameOf(cluster) },

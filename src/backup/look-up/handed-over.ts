@@ -88,8 +88,8 @@ export const naming = (side: OtherSide | undefined, error: unknown): unknown =>
     : error;
 
 /** Only a reopening makes a history gain more revisions than entries. Its log also covers the time in which it was closed. */
-export const wasReopened = ({ windows }: ArchivedHistory): boolean =>
-  windows.some(({ run, bases }) =>
+export const wasReopened = ({ stretches }: ArchivedHistory): boolean =>
+  stretches.some(({ run, bases }) =>
     bases.some(
       ({ manifest, index }) => run.revision - manifest.revision > Math.abs(run.last - index),
     ),
@@ -99,12 +99,12 @@ export const wasReopened = ({ windows }: ArchivedHistory): boolean =>
 export async function withHandovers(
   place: ArchivePlace,
   histories: readonly ArchivedHistory[],
-  { gaps, windows }: TimeLine,
+  { gaps, windows: stretches }: TimeLine,
 ): Promise<readonly ListedGap[]> {
   if (!gaps.some(({ cause }) => cause === "Replaced")) return gaps;
   const planned = (await lastTakeovers(place)).filter((it) => it.standby && hasClosedSource(it));
   return gaps.map((gap) => {
-    const before = windows.findLast(({ to }) => to === gap.from);
+    const before = stretches.findLast(({ to }) => to === gap.from);
     const next = histories[histories.findIndex(({ id }) => id === before?.history) + 1];
     const endsThere = (it: { history?: string; revision?: number }): boolean =>
       it.history === before?.history && it.revision === before?.lastRevision;

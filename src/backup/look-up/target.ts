@@ -17,7 +17,7 @@ import {
   type ResolvedTarget,
   readArchive,
   takerOf,
-  withWindows,
+  withStretches,
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { withFamily } from "../catalog/family.ts";
@@ -87,7 +87,8 @@ export async function findTarget(
   const chosen = found.resolved?.history;
   const byMs = target?.targetTime ? Date.parse(target.targetTime) : Number.POSITIVE_INFINITY;
   const passedOver = found.among.filter(
-    (it) => it.windows.some(({ fromMs }) => fromMs <= byMs) && !(chosen && areOneLine(it, chosen)),
+    (it) =>
+      it.stretches.some(({ fromMs }) => fromMs <= byMs) && !(chosen && areOneLine(it, chosen)),
   );
   const listedAt = performance.now();
   const hasGrown =
@@ -117,7 +118,7 @@ function despiteRejections(
     if (!isOf(error, ["TargetUnavailable"]) || !isPoint) throw error;
     const histories = catalog.histories.map((it) => {
       const segments = [...it.segments, ...it.rejected].sort(byEnd);
-      return withWindows({ ...it, segments, rejected: [] });
+      return withStretches({ ...it, segments, rejected: [] });
     });
     try {
       return choose({ ...catalog, histories }, target, choice);

@@ -1,7 +1,7 @@
 /** Converts between a cluster's revisions and times by the archive's marks, without a replay. */
 
 import type { quoinpb } from "../../proto/index.ts";
-import type { ArchiveContents, ArchivedHistory, ArchiveWindow } from "../archive/contents.ts";
+import type { ArchiveContents, ArchivedHistory, ArchiveStretch } from "../archive/contents.ts";
 import { openFrame, SegmentDamage } from "../archive/frames.ts";
 import type { ArchiveStore, Segment } from "../archive/names.ts";
 import { DamagedSegment, framesOf } from "../archive/read.ts";
@@ -19,20 +19,20 @@ const exactMs = 1000;
 export class ArchiveClock {
   readonly #store: ArchiveStore;
   /** Oldest first. */
-  readonly #windows: readonly (readonly [ArchivedHistory, ArchiveWindow])[];
+  readonly #stretches: readonly (readonly [ArchivedHistory, ArchiveStretch])[];
   /** By the segment's key. They have at most two steps for each second of the archive. */
   readonly #steps = new Map<string, readonly ClockStep[]>();
 
   constructor(store: ArchiveStore, { histories }: ArchiveContents, clusterId: string) {
     this.#store = store;
-    this.#windows = histories
+    this.#stretches = histories
       .filter(({ clusterID }) => BigInt(`0x${clusterID}`) === BigInt(`0x${clusterId}`))
-      .flatMap((history) => history.windows.map((window) => [history, window] as const));
+      .flatMap((history) => history.stretches.map((stretch) => [history, stretch] as const));
   }
 
   /** The second in which the revision was made, in milliseconds. 0 if it is not known. */
   async timeOf(revision: number): Promise<number> {
-    const found = this.#windows.findLast(
+    const found = this.#stretches.findLast(
       ([, { bases, run }]) =>
         (bases[0]?.manifest.revision ?? Infinity) < revision && revision <= run.revision,
     );
@@ -44,13 +44,13 @@ export class ArchiveClock {
   }
 
   /**
-   * The revision at that time. Undefined if the marks do not tell, and before the newest window:
+   * The revision at that time. Undefined if the marks do not tell, and before the newest stretch:
    * a restore since then may have used the revisions again.
    */
   async revisionAt(timeMs: number): Promise<number | undefined> {
-    const [history, window] = this.#windows.at(-1) ?? [];
-    const segment = window?.run.segments.find(({ endMs }) => endMs >= timeMs);
-    if (!history || !window || !segment || timeMs < window.fromMs) return undefined;
+    const [history, stretch] = this.#stretches.at(-1) ?? [];
+    const segment = stretch?.run.segments.find(({ endMs }) => endMs >= timeMs);
+    if (!history || !stretch || !segment || timeMs < stretch.fromMs) return undefined;
     let revision: number | undefined;
     for await (const mark of this.#marks(history, segment)) {
       if (mark.latestMs <= timeMs) revision = mark.revision;
@@ -59,25 +59,25 @@ export class ArchiveClock {
     }
     if (revision !== undefined) return revision || undefined;
     // While clocks disagree, the entries of a segment may be later than its end.
-    const earlier = window.run.segments.findLast(
+    const earlier = stretch.run.segments.findLast(
       ({ after, last, key }) => after < last && key < segment.key,
     );
     if (earlier !== undefined) {
       const marks = await Array.fromAsync(this.#marks(history, earlier));
       if (marks.some(({ latestMs }) => latestMs > timeMs)) return undefined;
     }
-    return revisionBefore(window, segment) || undefined;
+    return revisionBefore(stretch, segment) || undefined;
   }
 
   async #readSteps(
     history: ArchivedHistory,
-    window: ArchiveWindow,
+    stretch: ArchiveStretch,
     segment: Segment,
   ): Promise<ClockStep[]> {
     const steps: ClockStep[] = [];
     // A base within the segment bounds its revisions too, because `timeOf` asks only for later ones.
-    const hasBase = (window.bases[0]?.index ?? 0) >= segment.after;
-    let isBounded = hasBase || revisionBefore(window, segment) > 0;
+    const hasBase = (stretch.bases[0]?.index ?? 0) >= segment.after;
+    let isBounded = hasBase || revisionBefore(stretch, segment) > 0;
     for await (const { revision, earliestMs, latestMs } of this.#marks(history, segment)) {
       const isExact = isBounded && latestMs - earliestMs <= exactMs;
       const secondMs = isExact ? latestMs - (latestMs % 1000) : 0;
@@ -103,7 +103,7 @@ export class ArchiveClock {
 }
 
 /** 0 if it is not known. */
-const revisionBefore = ({ run, bases }: ArchiveWindow, { after }: Segment): number =>
+const revisionBefore = ({ run, bases }: ArchiveStretch, { after }: Segment): number =>
   run.segments.find(({ last, revision }) => last === after && revision > 0)?.revision ??
   bases.find(({ index }) => index === after)?.manifest.revision ??
   0;

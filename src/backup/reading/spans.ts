@@ -46,7 +46,7 @@ export async function loggedSpans(
 
 const spansOf = (line: readonly ArchivedHistory[]): LoggedSpan[] =>
   line
-    .flatMap(({ windows }) => windows)
+    .flatMap(({ stretches }) => stretches)
     .map(({ history, bases, run }) => {
       const after = bases[0]?.manifest.revision ?? 0;
       return { history, after, through: Math.max(after, run.revision) };

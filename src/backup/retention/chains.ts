@@ -6,7 +6,7 @@ import {
   manifestsOf,
   ofFamily,
   readArchive,
-  windowsOf,
+  stretchesOf,
 } from "../archive/contents.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
 import { timeOfBase } from "../archive/history-record.ts";
@@ -107,7 +107,7 @@ export async function lossWithout(destination: Destination, key: string): Promis
   const place = { destination, prefix: key.slice(0, -baseName(key).length) };
   try {
     const catalog = await readArchive(place, await readCatalog(destination, place.prefix));
-    const lost = windowsOf(catalog).flatMap(({ bases, fromMs, toMs }) => {
+    const lost = stretchesOf(catalog).flatMap(({ bases, fromMs, toMs }) => {
       const others = bases
         .filter(({ manifest }) => manifest.key !== key)
         .map(({ timeMs }) => timeMs);

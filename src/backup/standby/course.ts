@@ -55,7 +55,9 @@ export function courseOf(
   const others = linesOf(heads.filter((it) => it !== own));
   const isEnded =
     own === undefined ||
-    (own.windows.length > 0 ? !heads.includes(own) : !others.some((it) => areConcurrent(it, own)));
+    (own.stretches.length > 0
+      ? !heads.includes(own)
+      : !others.some((it) => areConcurrent(it, own)));
   const ofOwnLine = own && others.find((it) => areOneLine(it, own));
   const [head] = isEnded && others.length === 1 ? others : [];
   const rivals = others.filter((it) => it !== ofOwnLine && it !== head);
@@ -100,7 +102,7 @@ export function noticeOf({ rivals, strangers }: Course, own: string): string | u
   const [rival, stranger] = [rivals.at(-1), strangers.at(-1)];
   const other = rival ?? stranger;
   if (other === undefined) return undefined;
-  const what = described(other.windows.slice(-1)) || `history ${other.id}`;
+  const what = described(other.stretches.slice(-1)) || `history ${other.id}`;
   const why = rival
     ? `Another cluster has archived beside the source: ${what}.`
     : `A cluster with other data archives under the source's name, as after an emptied disk: ${what}.`;

@@ -96,7 +96,7 @@ export class Follower {
     const followed = this.#followed;
     if (told !== undefined && followed?.told !== told) {
       const named = view.catalog.histories.find(({ id }) => id === told);
-      if (named?.windows[0] !== undefined) return named;
+      if (named?.stretches[0] !== undefined) return named;
       const missing = `--history=${told} names no history with a base. \`quoin backup list\` shows the histories.`;
       if (followed === undefined) throw new BackupError("TargetUnavailable", missing);
       this.#setCourse(lookedAt);
@@ -129,12 +129,12 @@ export class Follower {
     await this.#replica.drop();
   }
 
-  /** Loads a base of the history's last window beyond the entry `after`. Resolves to false if there is none. */
+  /** Loads a base of the history's last stretch beyond the entry `after`. Resolves to false if there is none. */
   async #load(history: ArchivedHistory, after: number): Promise<boolean> {
     const view = this.#view;
-    const window = history.windows.at(-1);
-    if (window === undefined) return false;
-    const end = { history: history.id, targetIndex: window.run.last };
+    const stretch = history.stretches.at(-1);
+    if (stretch === undefined) return false;
+    const end = { history: history.id, targetIndex: stretch.run.last };
     const { bases = [] } = resolveTarget(view.catalog, end).resolved ?? {};
     let problem: BackupError | undefined;
     for (const base of bases.filter(({ index }) => index > after)) {
@@ -146,7 +146,7 @@ export class Follower {
         const note = {
           history: history.id,
           manifest: reported(base.manifest, view.catalog),
-          timeMs: Math.min(base.timeMs, window.toMs),
+          timeMs: Math.min(base.timeMs, stretch.toMs),
           comparedMs: Math.max(sequenceOf(base.manifest), this.#differedMs),
           told: history.id === this.#told ? this.#told : this.#followed?.told,
           folder: this.#followed?.folder,

@@ -300,7 +300,7 @@ class StandbyRun {
       (this.#missed?.successor && this.#missed.lacks) ??
       this.#takeover.obstacle ??
       (held && this.#lockOut(held)) ??
-      (this.#isWaiting && held === undefined && view.histories.every((it) => !it.windows[0])
+      (this.#isWaiting && held === undefined && view.histories.every((it) => !it.stretches[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
         : undefined);
     const always = { state: this.#state(), ...(problem !== undefined && { problem }) };

@@ -86,8 +86,8 @@ interface ProofSpan {
 }
 
 /** Begins where the proofs end, so that they join. If the log lags, it ends at the newest base that is reached. */
-function spanOf({ windows, proofs }: ArchivedHistory, base: Manifest): ProofSpan | undefined {
-  const bases = windows.at(-1)?.bases ?? [];
+function spanOf({ stretches, proofs }: ArchivedHistory, base: Manifest): ProofSpan | undefined {
+  const bases = stretches.at(-1)?.bases ?? [];
   const to = bases.find(({ manifest }) => manifest.key === base.key) ?? bases.at(-1);
   if (to === undefined) return undefined;
   const earlier = bases.slice(0, bases.indexOf(to));

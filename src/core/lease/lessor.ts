@@ -311,21 +311,21 @@ export class Lessor {
    */
   #spread(extendMs: number, nowMs: number): void {
     const perSecond = (3 * revokesPerSecond) / 4;
-    let windowStart = Number.NEGATIVE_INFINITY;
-    let windowEnd = Number.NEGATIVE_INFINITY;
+    let secondStart = Number.NEGATIVE_INFINITY;
+    let secondEnd = Number.NEGATIVE_INFINITY;
     let expires = 0;
     for (const lease of this.#byExpiry()) {
       const left = lease.expiresAtMs - nowMs;
-      if (left > windowEnd) {
-        windowStart = left;
-        windowEnd = left + secondMs;
+      if (left > secondEnd) {
+        secondStart = left;
+        secondEnd = left + secondMs;
         expires = 1;
         continue;
       }
       expires++;
       if (expires <= perSecond) continue;
-      const delay = secondMs * (expires / perSecond) - (left - windowStart);
-      windowEnd = windowStart + delay;
+      const delay = secondMs * (expires / perSecond) - (left - secondStart);
+      secondEnd = secondStart + delay;
       this.#refresh(lease, delay + extendMs, nowMs);
       this.#scheduleCheckpoint(lease, nowMs);
     }

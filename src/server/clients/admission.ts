@@ -6,7 +6,7 @@ import type { StateMachine } from "../apply/state-machine.ts";
 import type { ClientWrite, Pending } from "../requests.ts";
 import type { CallAccount } from "./client.ts";
 import { type FairJob, FairQueue, usualRunMs } from "./fair-queue.ts";
-import { LogWindow } from "./window.ts";
+import { LogWindow } from "./log-window.ts";
 import { workMs } from "./work.ts";
 
 /** Counted work drains four times as fast as the applier works, so a slow log can keep the applier 80 % busy. */
@@ -27,7 +27,7 @@ interface AdmissionOptions {
   readonly propose: (data: Uint8Array) => void;
   readonly timeoutMs: number;
   /** Replaces the size of the window of work. */
-  readonly windowMs: number | undefined;
+  readonly workWindowMs: number | undefined;
 }
 
 /** What the writes of one member have in common. */
@@ -50,7 +50,7 @@ export class Admission {
     this.#deps = options;
     this.#shared = {
       state: options.state,
-      work: new LogWindow(options.windowMs ?? workWindow.size, workWindow.drainMs),
+      work: new LogWindow(options.workWindowMs ?? workWindow.size, workWindow.drainMs),
       bytes: new LogWindow(byteWindow.size, byteWindow.drainMs),
       before: { bytes: 0, leases: 0, events: 0 },
     };

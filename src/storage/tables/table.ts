@@ -36,7 +36,7 @@ interface Layout {
 }
 
 /** Consecutive blocks, and the memory that holds them. */
-interface Window {
+interface BlockBatch {
   readonly bytes: Buffer;
   readonly memory: Buffer;
   readonly blocks: readonly Handle[];
@@ -72,9 +72,9 @@ export class Table {
     const { salt, index, indexSuffixBytes } = this.#layout;
     const blocks = blocksOf(await this.#block(index, salt), indexSuffixBytes, range);
     const decoder = new RowDecoder();
-    for await (const window of this.#windows(blocks, range.passing === true)) {
+    for await (const batch of this.#batches(blocks, range.passing === true)) {
       const rows: Row[] = [];
-      for (const block of window.blocks) decoder.decode(block, rows);
+      for (const block of batch.blocks) decoder.decode(block, rows);
       const inRange = within(rows, range);
       if (inRange.length > 0) yield inRange;
     }
@@ -85,24 +85,24 @@ export class Table {
     const { salt, index, indexSuffixBytes, others, footer } = this.#layout;
     const data = blocksOf(await this.#block(index, salt), indexSuffixBytes);
     for (const blocks of [data, others.values()]) {
-      for await (const { bytes } of this.#windows(blocks, false)) yield bytes;
+      for await (const { bytes } of this.#batches(blocks, false)) yield bytes;
     }
     yield footer;
   }
 
-  /** Reads and checks consecutive blocks. With `passing`, a window is valid only until the next is requested. */
-  async *#windows(
+  /** Reads and checks consecutive blocks. With `passing`, a batch is valid only until the next is requested. */
+  async *#batches(
     handles: Iterator<Handle>,
     passing: boolean,
   ): AsyncGenerator<{ readonly bytes: Buffer; readonly blocks: readonly Buffer[] }> {
-    let next = this.#readWindow(handles, firstReadBytes, undefined);
+    let next = this.#readBatch(handles, firstReadBytes, undefined);
     let spare: Buffer | undefined;
     try {
-      for (let window = await next; window !== undefined; window = await next) {
-        next = awaitedLater(this.#readWindow(handles, readBytesMax, spare));
-        const { bytes, memory } = window;
-        const from = (window.blocks[0] as Handle).at;
-        const blocks = window.blocks.map((block) =>
+      for (let batch = await next; batch !== undefined; batch = await next) {
+        next = awaitedLater(this.#readBatch(handles, readBytesMax, spare));
+        const { bytes, memory } = batch;
+        const from = (batch.blocks[0] as Handle).at;
+        const blocks = batch.blocks.map((block) =>
           this.#checked(bytes.subarray(block.at - from), block, this.#layout.salt),
         );
         yield { bytes, blocks };
@@ -148,11 +148,11 @@ export class Table {
   }
 
   /** Takes about `bytes` of blocks, and reads them into `spare` if they fit. Undefined after the last. */
-  async #readWindow(
+  async #readBatch(
     all: Iterator<Handle>,
     bytes: number,
     spare: Buffer | undefined,
-  ): Promise<Window | undefined> {
+  ): Promise<BlockBatch | undefined> {
     const blocks: Handle[] = [];
     let size = 0;
     for (let next = all.next(); next.done !== true; next = all.next()) {

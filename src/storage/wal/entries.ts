@@ -13,7 +13,7 @@ import { WalError } from "./types.ts";
 /** What is read of a run whose end is not known, and at most of one that a replaced tail has made long. */
 const runBytes = { usual: 512 << 10, max: 2 << 20 };
 /** The entries of one read are decoded in one turn. */
-const windowEntries = 8000;
+const chunkEntries = 8000;
 
 /**
  * Returns the term of entry `after` and the entries that follow it, stopping once they reach
@@ -45,7 +45,7 @@ export async function readEntries(
       const reader = new RunReader(file);
       for (const [at, run] of runs.entries()) {
         if (isEnough()) break;
-        await reader.each(run, take, () => windowEnd(runs.slice(at), maxBytes - bytes));
+        await reader.each(run, take, () => chunkEnd(runs.slice(at), maxBytes - bytes));
       }
     } finally {
       await file.close();
@@ -58,10 +58,10 @@ export async function readEntries(
  * How far to read for the first run and `bytes` more. Each read waits for a turn, and in each turn the
  * leader takes further writes. With short reads, a follower would never catch up.
  */
-function windowEnd(runs: readonly EntryRun[], bytes: number): number {
+function chunkEnd(runs: readonly EntryRun[], bytes: number): number {
   const [first, second = first] = runs as [EntryRun, ...EntryRun[]];
   const isNeeded = ({ from }: EntryRun): boolean =>
-    from.offset - second.from.offset < bytes && from.index - first.from.index < windowEntries;
+    from.offset - second.from.offset < bytes && from.index - first.from.index < chunkEntries;
   const { from, end = from.offset + runBytes.usual } = runs.findLast(isNeeded) ?? first;
   return Math.min(end, from.offset + runBytes.max);
 }
@@ -72,9 +72,9 @@ class RunReader {
   #offset = 0;
   #crc = 0;
   /** Entries are views of it, so one small entry can keep all of it alive. */
-  #window: Uint8Array = new Uint8Array(0);
-  #windowAt = 0;
-  #windowEnd = (): number => 0;
+  #chunk: Uint8Array = new Uint8Array(0);
+  #chunkAt = 0;
+  #chunkEnd = (): number => 0;
 
   constructor(file: File) {
     this.#file = file;
@@ -82,7 +82,7 @@ class RunReader {
 
   /** Passes the entries to `take`, in order, until it returns false. `end` says how far to read ahead. */
   async each(run: EntryRun, take: (entry: Entry) => boolean, end: () => number): Promise<void> {
-    [this.#offset, this.#crc, this.#windowEnd] = [run.from.offset, run.from.crc, end];
+    [this.#offset, this.#crc, this.#chunkEnd] = [run.from.offset, run.from.crc, end];
     for (let index = run.from.index; index <= run.last; ) {
       const record = await this.#next();
       if (record.type !== RecordType.entry) continue;
@@ -108,16 +108,16 @@ class RunReader {
 
   /** Returns the next `length` bytes without advancing. */
   async #bytes(length: number): Promise<Uint8Array> {
-    let from = this.#offset - this.#windowAt;
-    if (from + length > this.#window.byteLength) {
-      const ahead = this.#windowEnd() - this.#offset;
+    let from = this.#offset - this.#chunkAt;
+    if (from + length > this.#chunk.byteLength) {
+      const ahead = this.#chunkEnd() - this.#offset;
       const size = Math.max(length, ahead > 0 ? ahead : runBytes.usual);
-      this.#window = await this.#file.read(this.#offset, size);
-      this.#windowAt = this.#offset;
+      this.#chunk = await this.#file.read(this.#offset, size);
+      this.#chunkAt = this.#offset;
       from = 0;
     }
-    if (this.#window.byteLength < from + length) throw this.#bad("the file ends within a record");
-    return this.#window.subarray(from, from + length);
+    if (this.#chunk.byteLength < from + length) throw this.#bad("the file ends within a record");
+    return this.#chunk.subarray(from, from + length);
   }
 
   #decode<T>(f: () => T): T {

@@ -34,7 +34,7 @@ type OnRecord = (
   place: ScanPlace,
 ) => void;
 
-const windowBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;
 const sectorBytes = 512;
 const advice = `The disk has lost or changed data. ${replaceMemberAdvice}`;
 
@@ -74,8 +74,8 @@ class SegmentScan implements ScanPlace {
   readonly #isFirst: boolean;
   #crc: number;
   #offset = 0;
-  #window: Uint8Array = new Uint8Array(0);
-  #windowAt = 0;
+  #chunk: Uint8Array = new Uint8Array(0);
+  #chunkAt = 0;
 
   constructor(segment: SegmentName, file: File, size: number, crc: number, isFirst: boolean) {
     this.segment = segment;
@@ -104,12 +104,12 @@ class SegmentScan implements ScanPlace {
         throw bad("the file ends within a frame header");
       }
       if (!this.#holds(frameHeaderBytes)) await this.#load(frameHeaderBytes);
-      const header = decodeFrameHeader(this.#window, this.#offset - this.#windowAt);
+      const header = decodeFrameHeader(this.#chunk, this.#offset - this.#chunkAt);
       if (header.size === 0) return this.#end(undefined);
       const frame = frameHeaderBytes + header.size + header.pad;
       if (frame > left) {
-        await this.#load(Math.min(left, windowBytes));
-        const there = this.#bytes(Math.min(left, windowBytes));
+        await this.#load(Math.min(left, chunkBytes));
+        const there = this.#bytes(Math.min(left, chunkBytes));
         if (isLast && mayReach(there, this.#offset, header.size)) {
           return this.#end(`a record of ${header.size} bytes runs past the end of the file`);
         }
@@ -160,20 +160,20 @@ class SegmentScan implements ScanPlace {
     return { offset: this.#offset, crc: this.#crc, torn };
   }
 
-  /** Whether the window has `length` bytes at the present offset. */
+  /** Whether the chunk has `length` bytes at the present offset. */
   #holds(length: number): boolean {
-    return this.#offset + length <= this.#windowAt + this.#window.byteLength;
+    return this.#offset + length <= this.#chunkAt + this.#chunk.byteLength;
   }
 
   async #load(length: number): Promise<void> {
-    this.#window = await this.#file.read(this.#offset, Math.max(length, windowBytes));
-    this.#windowAt = this.#offset;
+    this.#chunk = await this.#file.read(this.#offset, Math.max(length, chunkBytes));
+    this.#chunkAt = this.#offset;
   }
 
-  /** Bytes of the window; they stay valid, since windows are never reused. */
+  /** Bytes of the chunk; they stay valid, since chunks are never reused. */
   #bytes(length: number): Uint8Array {
-    const from = this.#offset - this.#windowAt;
-    return this.#window.subarray(from, from + length);
+    const from = this.#offset - this.#chunkAt;
+    return this.#chunk.subarray(from, from + length);
   }
 }
 

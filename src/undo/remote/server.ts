@@ -19,7 +19,7 @@ interface PastServerOptions {
 const questionBytesMax = 4 << 20;
 const connectionsMax = 16;
 /** A port-forward has no flow control of its own, so this many frames may be unconfirmed. */
-const windowFrames = 8;
+const framesAheadMax = 8;
 const progressEveryMs = 200;
 /** The plugin may have been killed. */
 const idleMs = 600_000;
@@ -71,7 +71,7 @@ async function answer(socket: Socket, { ask, tokenHash, log }: PastServerOptions
         if (performance.now() - progressMs < progressEveryMs) continue;
         progressMs = performance.now();
       }
-      if (++sent > windowFrames && (await next()) === undefined) return void socket.destroy();
+      if (++sent > framesAheadMax && (await next()) === undefined) return void socket.destroy();
       send(part);
     }
     send({ kind: "end" });

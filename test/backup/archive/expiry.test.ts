@@ -245,7 +245,7 @@ test("a copy takes no extra base, and its manifests name no history", async () =
   );
 });
 
-test("the list draws windows, bases, gaps and the proven part", async () => {
+test("the list draws stretches, bases, gaps and the proven part", async () => {
   const { memory, store, archiver } = await begun();
   const { id } = archiver.history;
   const [a, b, c] = [await archiver.base(0), await archiver.base(10), await archiver.base(20)];

@@ -215,7 +215,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   assert.equal(await setback(), undefined);
 });
 
-test("histories: a revision in two is ambiguous, one without a base is no window, a newer backup wins", async () => {
+test("histories: a revision in two is ambiguous, one without a base has no stretch, a newer backup wins", async () => {
   const { memory, store, archiver } = await begun();
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);

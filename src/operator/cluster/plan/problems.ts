@@ -48,7 +48,7 @@ import { fullVolumes, growthRefusal, spaceProblem, stuckGrowth } from "./storage
 import { certificateProblem } from "./tls/certificates.ts";
 import type { Diagnosis, Plan, Stop } from "./types.ts";
 import { heldTemplate } from "./update/rollout.ts";
-import { windowProblem } from "./update/update-gate.ts";
+import { maintenanceWindowProblem } from "./update/update-gate.ts";
 
 /** A check reads the plan only to leave out what the present work is about to mend. */
 type Check = (f: Facts, plan: Plan) => FoundProblem | undefined;
@@ -78,7 +78,7 @@ const servingChecks: readonly Check[] = [
   stuckGrowth,
   quotaFinding,
   memoryProblem,
-  (f) => asWarning(windowProblem(f)),
+  (f) => asWarning(maintenanceWindowProblem(f)),
 ];
 
 const otherChecks: readonly Check[] = [

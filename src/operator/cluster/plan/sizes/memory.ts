@@ -22,7 +22,7 @@ import {
 import type { Plan } from "../types.ts";
 import { getsNoPod, podStale, setStale } from "../update/rollout.ts";
 import { applySet, lockedOutVoter } from "../update/template.ts";
-import { isInWindow } from "../update/update-gate.ts";
+import { isInMaintenanceWindow } from "../update/update-gate.ts";
 import { leastRequestMiB, requestObstacle } from "./room.ts";
 
 const reason = "ResizingMemory";
@@ -149,7 +149,8 @@ export function raiseMemory(f: Facts): Plan | undefined {
   const answer = (m: ObservedMember): string | undefined => f.observed.resizes?.get(m.name)?.kind;
   const { memoryRefusal } = f.status;
   if (requestMiB === followingMemoryMiB(f.cluster) && memoryRefusal === undefined) return undefined;
-  const mayRestart = isInWindow(f) && memoryRefusal?.generation !== f.cluster.metadata.generation;
+  const mayRestart =
+    isInMaintenanceWindow(f) && memoryRefusal?.generation !== f.cluster.metadata.generation;
   const gets = (m: ObservedMember): boolean =>
     m.probe !== undefined &&
     ((m.pod?.memory?.grantedMiB ?? requestMiB) >= requestMiB ||

@@ -2,7 +2,7 @@
 
 import { followingMemoryMiB } from "../../objects/index.ts";
 import type { Observed, ObservedMember } from "../../observe/types.ts";
-import { allowsRestarts } from "../update/windows.ts";
+import { allowsRestarts } from "../update/maintenance-windows.ts";
 import { restartObstacle } from "./room.ts";
 
 /** A kubelet that can grow a mounted file system has done so by then. */

@@ -29,7 +29,7 @@ function plainClients(f: Facts): Pick<EtcdClusterStatus, "plainClients"> {
   const { stage, previous } = portOf(f.cluster, "client");
   // Members with the earlier stage have seen the operator itself without TLS.
   if (previous?.stage === "BothPreferPlain") return {};
-  // Plain text is accepted until the last member has restarted, which may wait for a window.
+  // Plain text is accepted until the last member has restarted, which may wait for a maintenance window.
   const isClosing = stage === "TLS" && previous?.stage === "BothPreferTLS";
   if (stage !== "BothPreferTLS" && !isClosing) return {};
   const reports = f.voters.flatMap((m) => m.probe?.clientPort ?? []);

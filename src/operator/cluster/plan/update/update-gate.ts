@@ -6,8 +6,8 @@
 import type { Problem } from "../../../types/index.ts";
 import { type Facts, waitPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { allowsRestarts, hasKnownZone, windowText } from "./maintenance-windows.ts";
 import { setStale } from "./rollout.ts";
-import { allowsRestarts, hasKnownZone, windowText } from "./windows.ts";
 
 const isPending = (f: Facts): boolean => f.members.some((m) => setStale(f, m));
 
@@ -23,7 +23,7 @@ export function awaitingApproval(f: Facts): string | undefined {
   return isPending(f) && updated(f).length > 0 ? f.digest : undefined;
 }
 
-export const isInWindow = (f: Facts): boolean =>
+export const isInMaintenanceWindow = (f: Facts): boolean =>
   allowsRestarts(f.cluster, Date.parse(f.context.now));
 
 /** Why no further member gets the spec's template now. Undefined if nothing holds it back. */
@@ -34,13 +34,13 @@ export function heldChange(f: Facts): Plan | undefined {
     return { reason: "AwaitingApproval", message, busy: false, requeueMs: 15_000 };
   }
   const { maintenanceWindows: windows = [] } = f.cluster.spec;
-  if (!isPending(f) || isInWindow(f)) return undefined;
+  if (!isPending(f) || isInMaintenanceWindow(f)) return undefined;
   const message = `members restart for the changed spec in the next maintenance window: ${windows.map(windowText).join("; ")}`;
   return { ...waitPlan("AwaitingWindow", message, 15_000), isScheduled: true };
 }
 
 /** The API server and the operator may know different zones. This stops no repair. */
-export function windowProblem(f: Facts): Problem | undefined {
+export function maintenanceWindowProblem(f: Facts): Problem | undefined {
   const window = f.cluster.spec.maintenanceWindows?.find((it) => !hasKnownZone(it));
   if (window === undefined) return undefined;
   const message = `use a time zone such as Europe/Berlin in spec.maintenanceWindows: the operator does not know "${window.timeZone}", so that window never opens`;
