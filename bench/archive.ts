@@ -26,7 +26,7 @@ import { readArchive } from "../src/backup/archive/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../src/backup/index.ts";
 import { destinationFrom, openDestination } from "../src/backup/storage/destination.ts";
 import { Client } from "../src/client/index.ts";
-import { jsonFields } from "../src/lib/json-fields.ts";
+import { jsonFields } from "../src/lib/text/json-fields.ts";
 import { createCluster } from "./cluster.ts";
 import { exitOnSignals, machine, memoryBytesOf, temporaryFolder } from "./processes.ts";
 

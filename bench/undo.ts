@@ -13,7 +13,7 @@ import { parseArgs } from "node:util";
 import { createMembers, etcd, type Member, quoin } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
-import { table } from "../src/lib/table.ts";
+import { table } from "../src/lib/text/table.ts";
 import { fill } from "./fill.ts";
 
 const { values } = parseArgs({

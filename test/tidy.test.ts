@@ -341,11 +341,11 @@ test("core and lib are pure: no Node, clock, randomness, promises or console", (
     // Converting a given time reads no clock. But Date may assume the local zone, so one file does it.
     const conversions = /\bDate\.parse\b|\bnew Date\(\w/g;
     const word = impure.exec(
-      file === "src/lib/moment.ts" ? code.replace(conversions, "") : code,
+      file === "src/lib/text/moment.ts" ? code.replace(conversions, "") : code,
     )?.[0];
     if (word !== undefined) faults.push(`${file}: uses ${word}`);
     if (file.startsWith("src/core/") && /\bBuffer\b/.test(code)) {
-      faults.push(`${file}: uses Buffer itself; lib/bytes.ts has what is needed`);
+      faults.push(`${file}: uses Buffer itself; lib/bytes/bytes.ts has what is needed`);
     }
   }
   none(faults);

@@ -13,7 +13,7 @@ import { bareEnvironment, Member } from "../../rigs/members/member.ts";
 import { NotYet, until } from "../../rigs/until.ts";
 import { type ArchiverStatus, type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import type { TlsOptions } from "../../src/client/index.ts";
-import { jsonFields } from "../../src/lib/json-fields.ts";
+import { jsonFields } from "../../src/lib/text/json-fields.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
 import { announce, type Command, type RunOptions, run, say } from "./narrator.ts";
 import type { Form } from "./story.ts";

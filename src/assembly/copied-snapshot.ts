@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { asBuffer } from "../lib/bytes.ts";
+import { asBuffer } from "../lib/bytes/bytes.ts";
 import type { Disk } from "../ports/index.ts";
 import { BootError, snapDirOf } from "../server/index.ts";
 import {

@@ -4,7 +4,7 @@ import { lookup, resolveSrv } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { Client, type TlsOptions } from "../client/index.ts";
 import { findBySrv, joinRegistry, type SrvResolver } from "../discovery/index.ts";
-import { readPem } from "../lib/pem.ts";
+import { readPem } from "../lib/secrets/pem.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RegistryConfig, ServerConfig, SrvConfig } from "../server/config/index.ts";
 import type { Discovery } from "../server/index.ts";

@@ -19,7 +19,7 @@ import {
   TurnMeter,
 } from "../io/index.ts";
 import { errorOf, messageOf } from "../lib/caught.ts";
-import { readText } from "../lib/text.ts";
+import { readText } from "../lib/text/text.ts";
 import { quoinVersion } from "../lib/version.ts";
 import {
   askPeer,

@@ -1,7 +1,7 @@
 // The fields of a member's first log lines: versions and settings, under etcd's field names.
 
 import { type MemberUrl, serverVersion } from "../core/membership/index.ts";
-import { decimalSize } from "../lib/sizes.ts";
+import { decimalSize } from "../lib/text/sizes.ts";
 import { quoinVersion } from "../lib/version.ts";
 import type { ServerConfig } from "../server/config/index.ts";
 

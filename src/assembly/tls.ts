@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import type { MemberUrl } from "../core/membership/index.ts";
 import { createClock } from "../io/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import type { Logger } from "../ports/index.ts";
 import type { ServerConfig, TlsConfig } from "../server/config/index.ts";
 import { isSecure, selfSignedFiles, TlsContexts, unknownSuite } from "../tls/index.ts";

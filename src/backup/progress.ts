@@ -1,5 +1,5 @@
 /** The log lines by which a Job tells its progress. It has no other way, because it has no API token. */
-import { jsonFields } from "../lib/json-fields.ts";
+import { jsonFields } from "../lib/text/json-fields.ts";
 
 export const stepStarted = "step started";
 export const stepInProgress = "step in progress";

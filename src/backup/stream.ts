@@ -5,7 +5,7 @@ import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { HashedTail } from "../client/index.ts";
-import { isAgeFile, isArmored } from "../lib/age-file.ts";
+import { isAgeFile, isArmored } from "../lib/secrets/age-file.ts";
 import { SnapshotError, unpacked } from "../storage/snapshot/index.ts";
 import { withoutArmor } from "./encryption/armor.ts";
 import { BackupError } from "./errors.ts";

@@ -2,7 +2,7 @@
 
 import { type Output, Progress } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { jsonFields } from "../lib/json-fields.ts";
+import { jsonFields } from "../lib/text/json-fields.ts";
 import { type HandoverStatus, handoverStatusMessage } from "./archive-types.ts";
 import { stepInProgress, stepStarted } from "./progress.ts";
 import { retries } from "./storage/remote/retry.ts";

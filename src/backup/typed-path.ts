@@ -1,8 +1,8 @@
 /** Keeps a command from creating a folder that nobody meant, such as `./~/backups`. */
 
 import { existsSync } from "node:fs";
-import { quoted } from "../lib/quoted.ts";
-import { slipIn } from "../lib/typing-slips.ts";
+import { quoted } from "../lib/text/quoted.ts";
+import { slipIn } from "../lib/text/typing-slips.ts";
 import { BackupError } from "./errors.ts";
 
 /** The part of the path that exists may have any name, since it may hold backups. Throws BackupError InvalidConfig. */

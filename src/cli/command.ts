@@ -35,7 +35,7 @@ export interface Command {
   readonly words?: readonly string[];
   /** Looks up words for the argument that follows `args`. Completion offers none if it fails. */
   readonly suggest?: (typed: Pick<Invocation, "args" | "flags" | "env">) => Promise<string[]>;
-  /** The arguments may hold any bytes (lib/byte-text.ts). Other commands accept only UTF-8. */
+  /** The arguments may hold any bytes (lib/bytes/byte-text.ts). Other commands accept only UTF-8. */
   readonly takesBytes?: boolean;
   /** May resolve to an exit code. */
   readonly run?: (invocation: Invocation) => Promise<void> | Promise<number>;

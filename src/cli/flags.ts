@@ -2,7 +2,7 @@
 // `-n value` and `-nvalue`. Flags and arguments may be mixed, and `--` ends the flags. The commander
 // package does not fit, because it reads `--flag=false` and negative numbers differently.
 
-import { formatDuration, parseDuration } from "../lib/duration.ts";
+import { formatDuration, parseDuration } from "../lib/text/duration.ts";
 import { UsageError } from "./exit.ts";
 
 /** Commas separate the values of `strings`. Each use of a `repeated` flag is one value. */

@@ -1,6 +1,6 @@
 // Writes to stdout and stderr synchronously.
 
-import { bytesOfText } from "../lib/byte-text.ts";
+import { bytesOfText } from "../lib/bytes/byte-text.ts";
 
 // An import would also load the lazy parts of node:fs, such as promises and readline.
 const { writeSync } = process.getBuiltinModule("node:fs");

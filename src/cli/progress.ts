@@ -1,6 +1,6 @@
 // A progress line on stderr for long commands.
 
-import { decimalSize } from "../lib/sizes.ts";
+import { decimalSize } from "../lib/text/sizes.ts";
 import type { Output } from "./output.ts";
 
 const everyMs = 200;

@@ -1,6 +1,6 @@
 // Runs one command line: finds the command, parses its flags, and maps errors to exit codes.
 
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { type Command, flagsOf, isShown, type Program, type Step, titleOf } from "./command.ts";
 import { CommandError, exitCode, UsageError } from "./exit.ts";
 import { findCommand } from "./find.ts";

@@ -2,7 +2,7 @@
  * Recovers the original bytes of arguments and variables from /proc. Node replaces bytes that are
  * not UTF-8.
  */
-import { textOfBytes } from "../lib/byte-text.ts";
+import { textOfBytes } from "../lib/bytes/byte-text.ts";
 
 const replacement = "\ufffd";
 

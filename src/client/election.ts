@@ -1,7 +1,7 @@
 // Leader election among client sessions.
 
 import type { Revision } from "../core/types.ts";
-import { emptyBytes, equalBytes } from "../lib/bytes.ts";
+import { emptyBytes, equalBytes } from "../lib/bytes/bytes.ts";
 import type { mvccpb } from "../proto/client/index.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
 import { toBytes } from "./kv.ts";

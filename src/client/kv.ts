@@ -1,8 +1,8 @@
 // `client.kv`: reads, writes, transactions and compaction.
 
 import type { LeaseId, Revision } from "../core/types.ts";
-import { bytesOfText, textOfBytes } from "../lib/byte-text.ts";
-import { afterPrefix } from "../lib/bytes.ts";
+import { bytesOfText, textOfBytes } from "../lib/bytes/byte-text.ts";
+import { afterPrefix } from "../lib/bytes/bytes.ts";
 import * as rpcpb from "../proto/gen/rpcpb.ts";
 import type { CallOptions, Calls } from "./calls.ts";
 import { methods } from "./methods.ts";

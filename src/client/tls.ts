@@ -2,8 +2,8 @@
 import type { Socket } from "node:net";
 import type { SecureContext } from "node:tls";
 import { dialLookup } from "../dns/index.ts";
-import { explainDial } from "../lib/connection-failure.ts";
-import { checkKeyPair } from "../lib/pem.ts";
+import { explainDial } from "../lib/network/connection-failure.ts";
+import { checkKeyPair } from "../lib/secrets/pem.ts";
 import { type Connect, DialFailure } from "../rpc/client/index.ts";
 import { type FindProxy, openTunnel } from "./proxy.ts";
 

@@ -2,7 +2,7 @@
 
 import { resolveSrv } from "node:dns/promises";
 import { CommandError, exitCode, type Invocation, type Output } from "../cli/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 
 /** Resolves an SRV name to hosts and ports. Rejects with Error. */
 export type LookUp = (

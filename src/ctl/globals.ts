@@ -11,7 +11,7 @@ import {
   RpcError,
 } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { askSecret } from "./stdin.ts";
 import { tlsOf } from "./tls-flags.ts";
 

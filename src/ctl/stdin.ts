@@ -1,7 +1,7 @@
 // Reads lines, values and passwords from stdin.
 
 import { badArgs, CommandError, exitCode, type Output } from "../cli/index.ts";
-import { textOfBytes } from "../lib/byte-text.ts";
+import { textOfBytes } from "../lib/bytes/byte-text.ts";
 
 const { readSync } = process.getBuiltinModule("node:fs");
 

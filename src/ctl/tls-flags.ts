@@ -3,7 +3,7 @@
 import { badArgs, type Flags } from "../cli/index.ts";
 import type { TlsOptions } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { checkKeyPair, readPem } from "../lib/pem.ts";
+import { checkKeyPair, readPem } from "../lib/secrets/pem.ts";
 
 /**
  * Reads the global TLS flags, or make-mirror's `--dest-*`. Returns undefined if no flag asks for

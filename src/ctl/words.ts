@@ -1,7 +1,7 @@
 // Splits the input lines of `txn` and `watch -i` into words.
 
 import { CommandError, exitCode } from "../cli/index.ts";
-import { bytesOfText, textOfBytes } from "../lib/byte-text.ts";
+import { bytesOfText, textOfBytes } from "../lib/bytes/byte-text.ts";
 
 /**
  * A word is bare, in single quotes (literal), or in double quotes (with Go's escapes). Throws

@@ -3,8 +3,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
-import type { LocalZone } from "../lib/moment.ts";
-import { quoted } from "../lib/quoted.ts";
+import type { LocalZone } from "../lib/text/moment.ts";
+import { quoted } from "../lib/text/quoted.ts";
 
 /** POSIX's form without summer time, such as JST-9 or <+0330>-3:30. */
 const fixedOffset = /^(?:[A-Za-z]{3,}|<[\w+-]{3,}>)([+-]?)(\d\d?)(?::(\d\d))?$/;

@@ -1,7 +1,7 @@
 // The Turns port for Node's event loop (src/server/DESIGN.md#measuring-turns).
 
 import { PerformanceObserver, performance } from "node:perf_hooks";
-import { formatMs } from "../lib/duration.ts";
+import { formatMs } from "../lib/text/duration.ts";
 import { type Logger, type Turns, type Work, workKinds } from "../ports/index.ts";
 
 /** A turn is remembered for one to two periods, so that every scraper sees it. */

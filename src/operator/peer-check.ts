@@ -15,7 +15,7 @@ import {
   UsageError,
 } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { readAnyText } from "../lib/text.ts";
+import { readAnyText } from "../lib/text/text.ts";
 import { get, hostOf } from "./etcd/page.ts";
 
 const program: Program = {

@@ -2,7 +2,7 @@
  * Keeps the outcome of a request in an annotation, which survives when Velero or `kubectl get` copies
  * the object without its status and UID. See src/operator/DESIGN.md#copies.
  */
-import { jsonFields } from "../lib/json-fields.ts";
+import { jsonFields } from "../lib/text/json-fields.ts";
 import { canonical, digestOf } from "./cluster/objects/index.ts";
 import { type KubeApi, KubeError } from "./runtime/index.ts";
 import { type KubeObject, resourceOf } from "./types/index.ts";

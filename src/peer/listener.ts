@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { ClusterId } from "../core/types.ts";
 import { hexId, memberId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
-import { remoteHostPort } from "../lib/remote-address.ts";
+import { remoteHostPort } from "../lib/network/remote-address.ts";
 import { BodyTooLarge, type Clock, type Logger, readAll } from "../ports/index.ts";
 import {
   isSecure,

@@ -1,7 +1,7 @@
 // Sends Raft messages by POST /raft, one per request, while no stream is open.
 
 import { type Message, MessageType } from "../core/raft/index.ts";
-import { explainDial } from "../lib/connection-failure.ts";
+import { explainDial } from "../lib/network/connection-failure.ts";
 import { readAll } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
 import { removedSender, requestHeaders } from "./headers.ts";

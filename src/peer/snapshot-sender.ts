@@ -7,7 +7,7 @@ import type { Message } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
-import { explainDial } from "../lib/connection-failure.ts";
+import { explainDial } from "../lib/network/connection-failure.ts";
 import { readAll } from "../ports/index.ts";
 import { encodeEnvelope } from "./frames.ts";
 import { requestHeaders } from "./headers.ts";

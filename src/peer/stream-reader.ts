@@ -5,7 +5,7 @@ import type { Message } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { errorOf } from "../lib/caught.ts";
-import { explainDial, isCertificateProblem } from "../lib/connection-failure.ts";
+import { explainDial, isCertificateProblem } from "../lib/network/connection-failure.ts";
 import { type Cancel, readAll } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
 import {

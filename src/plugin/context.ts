@@ -1,5 +1,5 @@
 /** The context and error type that all commands share. */
-import type { LocalZone } from "../lib/moment.ts";
+import type { LocalZone } from "../lib/text/moment.ts";
 import type { KubeApi } from "../operator/runtime/index.ts";
 import { type Clock, pause } from "../ports/index.ts";
 import type { Dial } from "./tunnel.ts";

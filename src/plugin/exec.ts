@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UsageError } from "../cli/index.ts";
 import { Client } from "../client/index.ts";
-import { secretText } from "../lib/pem.ts";
+import { secretText } from "../lib/secrets/pem.ts";
 import {
   hasTls,
   isReady,

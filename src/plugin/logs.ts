@@ -2,7 +2,7 @@
 
 import { UsageError } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { parsePeriod } from "../lib/duration.ts";
+import { parsePeriod } from "../lib/text/duration.ts";
 import { containerName, ownContainer } from "../operator/cluster/objects/index.ts";
 import { KubeError } from "../operator/runtime/index.ts";
 import { type Pod, resources } from "../operator/types/index.ts";

@@ -1,6 +1,6 @@
 /** Reads a stream of chunks in parts of known lengths. Copies only to join chunks. */
 
-import { asBuffer, emptyBytes } from "../lib/bytes.ts";
+import { asBuffer, emptyBytes } from "../lib/bytes/bytes.ts";
 
 export class StreamReader {
   readonly #chunks: AsyncIterator<Uint8Array>;

@@ -7,8 +7,8 @@ import { dialer } from "../client/dialer/index.ts";
 import { parseEndpoint } from "../client/index.ts";
 import { type LookUp, lookUpEndpoints, readTlsFiles } from "../ctl/program/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { goQuote } from "../lib/go-quote.ts";
-import { type HostAndPort, parseHostPort } from "../lib/host-port.ts";
+import { type HostAndPort, parseHostPort } from "../lib/network/host-port.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { type Listener, type ListenerOptions, listen } from "../tls/index.ts";
 import type { ProxyHost } from "./host.ts";
 

@@ -4,8 +4,8 @@ import { connect, type Socket } from "node:net";
 import type { Invocation } from "../cli/index.ts";
 import { parseEndpoint } from "../client/index.ts";
 import { dialLookup } from "../dns/index.ts";
-import { explainDial } from "../lib/connection-failure.ts";
-import type { HostAndPort } from "../lib/host-port.ts";
+import { explainDial } from "../lib/network/connection-failure.ts";
+import type { HostAndPort } from "../lib/network/host-port.ts";
 import {
   checkEndpoints,
   dialTimeoutMs,

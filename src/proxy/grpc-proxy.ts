@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { answerPages, type HttpListener } from "../api/index.ts";
 import { type Flags, type Invocation, UsageError } from "../cli/index.ts";
 import { methods, parseEndpoint } from "../client/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { loadServices } from "../proto/index.ts";
 import { Channel } from "../rpc/client/index.ts";
 import { type Method, type RemoteEnd, type RpcLimits, RpcServer } from "../rpc/index.ts";

@@ -11,7 +11,7 @@ import {
   runProgram,
   UsageError,
 } from "../cli/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { gatewayFlags, grpcProxyFlags } from "./flags.ts";
 import type { Drain, ProxyHost } from "./host.ts";
 

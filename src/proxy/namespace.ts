@@ -1,7 +1,7 @@
 // --namespace: puts a prefix before the keys of requests, and removes it from those of responses.
 
 import { prefixEnd } from "../client/index.ts";
-import { emptyBytes, equalBytes } from "../lib/bytes.ts";
+import { emptyBytes, equalBytes } from "../lib/bytes/bytes.ts";
 import { v3electionpb as election, v3lockpb as lock, rpcpb } from "../proto/index.ts";
 import { CallFailure } from "../rpc/client/index.ts";
 import { Status } from "../rpc/index.ts";

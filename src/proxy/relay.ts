@@ -1,6 +1,6 @@
 // Passes a client's call on to a member, with its credentials and deadline, and the outcome back.
 
-import { emptyBytes } from "../lib/bytes.ts";
+import { emptyBytes } from "../lib/bytes/bytes.ts";
 import type { ServiceMethod } from "../proto/index.ts";
 import type { CallSink } from "../rpc/client/index.ts";
 import type { BaseCall, Method, StreamCall, UnaryCall } from "../rpc/index.ts";

@@ -7,8 +7,8 @@ import { type Flags, UsageError } from "../cli/index.ts";
 import { type Dialer, dialer } from "../client/dialer/index.ts";
 import { parseEndpoint, type TlsOptions } from "../client/index.ts";
 import { readTlsFiles } from "../ctl/program/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
-import { checkTlsVersions, tlsVersionsOf } from "../lib/tls-versions.ts";
+import { checkTlsVersions, tlsVersionsOf } from "../lib/network/tls-versions.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import {
   FilePart,
   selfSignedFiles,

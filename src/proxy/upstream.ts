@@ -1,6 +1,6 @@
 // Calls from the gRPC proxy to a member.
 
-import { emptyBytes } from "../lib/bytes.ts";
+import { emptyBytes } from "../lib/bytes/bytes.ts";
 import { EtcdError, ProtoError } from "../proto/index.ts";
 import { CallFailure, type CallSink, type ClientCall } from "../rpc/client/index.ts";
 import { type RemoteEnd, Status, type StatusCode } from "../rpc/index.ts";

@@ -1,5 +1,5 @@
 /** Cuts the bytes of a stream into messages: one flag byte, 32 bits of length, the message. */
-import { allocateRoomy } from "../lib/bytes.ts";
+import { allocateRoomy } from "../lib/bytes/bytes.ts";
 import { getUint32 } from "./http2/wire.ts";
 import { Status, type StatusCode } from "./status.ts";
 

@@ -1,7 +1,7 @@
 /** Asks another member what it can do. Quoin adds that to /version on its peer port. */
 import type { Cluster, Member } from "../core/membership/index.ts";
 import { hexId, type MemberId } from "../core/types.ts";
-import { toLatin1 } from "../lib/bytes.ts";
+import { toLatin1 } from "../lib/bytes/bytes.ts";
 import type { AskPeer } from "./transport.ts";
 
 /** A repeated Lock or Campaign on this member protects its key from a late withdrawal. */

@@ -3,8 +3,8 @@
  * 40-bit counter, modelled on etcd pkg/idutil.
  */
 import type { AuthInfo } from "../core/auth/index.ts";
-import { widened } from "../lib/bytes.ts";
-import { ChurnMap } from "../lib/churn-map.ts";
+import { widened } from "../lib/bytes/bytes.ts";
+import { ChurnMap } from "../lib/collections/churn-map.ts";
 import {
   decodeLogEntry,
   EtcdError,

@@ -5,7 +5,7 @@
 import { decodeMember } from "../core/membership/index.ts";
 import { memberId } from "../core/types.ts";
 import { assert } from "../lib/assert.ts";
-import { emptyBytes, toLatin1 } from "../lib/bytes.ts";
+import { emptyBytes, toLatin1 } from "../lib/bytes/bytes.ts";
 import { Reader, rpcpb } from "../proto/index.ts";
 
 export interface V2Entry {

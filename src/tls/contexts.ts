@@ -4,7 +4,7 @@ import { constants, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import tls from "node:tls";
 import { messageOf } from "../lib/caught.ts";
-import { refusedCode } from "../lib/connection-failure.ts";
+import { refusedCode } from "../lib/network/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
 import { isGoodFor, namesOf } from "./certificate.ts";
 import { readRevokedSerials } from "./crl.ts";

@@ -6,7 +6,7 @@
  *   TBSCertList      SEQUENCE { version INTEGER?, SEQUENCE algorithm, SEQUENCE issuer, Time, Time?,
  *                               SEQUENCE OF SEQUENCE { serial INTEGER, Time, ... }?, [0] ...? }
  */
-import { readPem } from "../lib/pem.ts";
+import { readPem } from "../lib/secrets/pem.ts";
 
 const tagInteger = 0x02;
 const tagSequence = 0x30;

@@ -2,8 +2,8 @@
 import { rmSync } from "node:fs";
 import net from "node:net";
 import tls from "node:tls";
-import { alertFor, asGoSays, noCertificate } from "../lib/connection-failure.ts";
-import { remoteHostPort, remoteIp } from "../lib/remote-address.ts";
+import { alertFor, asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
+import { remoteHostPort, remoteIp } from "../lib/network/remote-address.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";

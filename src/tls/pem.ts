@@ -1,7 +1,7 @@
 /** PEM files as Go's tls.X509KeyPair and etcd's NewCertPool read them. */
 import crypto, { X509Certificate } from "node:crypto";
 import tls from "node:tls";
-import { certificatesIn, checkKeyPair, readPem } from "../lib/pem.ts";
+import { certificatesIn, checkKeyPair, readPem } from "../lib/secrets/pem.ts";
 import type { KeyPair } from "./types.ts";
 
 /** Parses a key pair. Throws if a part is missing or the key does not fit the first certificate. */

@@ -1,6 +1,6 @@
 /** Remembers who still connects without TLS to a port that serves both. */
 import type { Socket } from "node:net";
-import { remoteIp } from "../lib/remote-address.ts";
+import { remoteIp } from "../lib/network/remote-address.ts";
 import type { Clock } from "../ports/index.ts";
 
 /** A client that connects for each request is still listed between its requests. */

@@ -3,8 +3,8 @@
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
 import { ClientsClient, type usagepb } from "../client/clients/index.ts";
 import { isEtcdError } from "../client/index.ts";
-import { binarySize } from "../lib/sizes.ts";
-import { table } from "../lib/table.ts";
+import { binarySize } from "../lib/text/sizes.ts";
+import { table } from "../lib/text/table.ts";
 import { jsonLine } from "../undo/print/index.ts";
 import { callFitMember, shownName, type TopCommand, type TopContext } from "./command.ts";
 import { bytesLimit, countLimit, limitOf } from "./limits.ts";

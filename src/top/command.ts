@@ -9,7 +9,7 @@ import {
   type Output,
 } from "../cli/index.ts";
 import { type CallOptions, type Client, connectionProblem, RpcError } from "../client/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import type { Clock } from "../ports/index.ts";
 
 /** The connection and the output, which the program chooses. */

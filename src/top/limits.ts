@@ -1,8 +1,8 @@
 // Reads the limits of a cap or a quota from flags. A flag that is not given yields 0.
 
 import { type Flags, UsageError } from "../cli/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
-import { slipIn, slipInNumber } from "../lib/typing-slips.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
+import { slipIn, slipInNumber } from "../lib/text/typing-slips.ts";
 
 /** `slipOf` refuses a text that `parse` could misread. */
 export function limitOf(

@@ -21,7 +21,7 @@ import {
   writeOutFlag,
 } from "../ctl/program/index.ts";
 import { createClock } from "../io/index.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { printable } from "../undo/print/index.ts";
 import {
   capCommands,

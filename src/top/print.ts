@@ -1,9 +1,9 @@
 // The output of `top`: a table or JSON, and notes on what it lacks.
 
-import { fromLatin1 } from "../lib/bytes.ts";
-import { formatMs } from "../lib/duration.ts";
-import { binarySize } from "../lib/sizes.ts";
-import { table } from "../lib/table.ts";
+import { fromLatin1 } from "../lib/bytes/bytes.ts";
+import { formatMs } from "../lib/text/duration.ts";
+import { binarySize } from "../lib/text/sizes.ts";
+import { table } from "../lib/text/table.ts";
 import { bytesField, jsonLine, printable, shownKey } from "../undo/print/index.ts";
 import { shownName } from "./command.ts";
 import type { Rates, TopQuery } from "./rates.ts";

@@ -3,12 +3,12 @@
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
 import { RpcError } from "../client/index.ts";
 import { type QuotaListing, QuotasClient, type quotapb } from "../client/quotas/index.ts";
-import { bytesOfText } from "../lib/byte-text.ts";
-import { equalBytes, fromLatin1, toLatin1 } from "../lib/bytes.ts";
-import { goQuote } from "../lib/go-quote.ts";
-import { quotaPrefixProblem } from "../lib/quota-prefix.ts";
-import { binarySize } from "../lib/sizes.ts";
-import { table } from "../lib/table.ts";
+import { bytesOfText } from "../lib/bytes/byte-text.ts";
+import { equalBytes, fromLatin1, toLatin1 } from "../lib/bytes/bytes.ts";
+import { quotaPrefixProblem } from "../lib/keys/quota-prefix.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
+import { binarySize } from "../lib/text/sizes.ts";
+import { table } from "../lib/text/table.ts";
 import { bytesField, jsonLine, plural, shownKey } from "../undo/print/index.ts";
 import { callFitMember, type TopCommand, type TopContext } from "./command.ts";
 import { bytesLimit, countLimit } from "./limits.ts";

@@ -2,7 +2,7 @@
 
 import type { usagepb } from "../client/clients/index.ts";
 import { add, type Figures, hostOf, loadOf, newRow, type RowName } from "../core/usage/index.ts";
-import { toLatin1 } from "../lib/bytes.ts";
+import { toLatin1 } from "../lib/bytes/bytes.ts";
 import type { MemberUsage } from "./survey.ts";
 
 export const views = ["client", "connection", "prefix"] as const;

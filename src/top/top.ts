@@ -1,8 +1,8 @@
 // `quoin top`: the clients that load the cluster most.
 
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
-import { parseDuration } from "../lib/duration.ts";
-import { goQuote } from "../lib/go-quote.ts";
+import { parseDuration } from "../lib/text/duration.ts";
+import { goQuote } from "../lib/text/go-quote.ts";
 import { pause } from "../ports/index.ts";
 import type { TopCommand, TopContext } from "./command.ts";
 import { failureText, fitted, jsonText, notesText, tableText } from "./print.ts";

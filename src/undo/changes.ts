@@ -1,6 +1,6 @@
 // Compares two states in one pass.
 
-import { compareBytes, equalBytes } from "../lib/bytes.ts";
+import { compareBytes, equalBytes } from "../lib/bytes/bytes.ts";
 import type { KeyVersion, Pages } from "./past/types.ts";
 
 /** A key that differs. At least one side is set. */

@@ -4,7 +4,7 @@ import { constants, lstatSync } from "node:fs";
 import { access, type FileHandle, link, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { CommandError, exitCode, goMessageOf } from "../cli/index.ts";
-import { bytesOfText } from "../lib/byte-text.ts";
+import { bytesOfText } from "../lib/bytes/byte-text.ts";
 import { Scratch } from "./scratch.ts";
 
 function refuseExisting(path: string): void {

@@ -1,6 +1,6 @@
 // Adds up keys and bytes by prefix.
 
-import { toLatin1 } from "../lib/bytes.ts";
+import { toLatin1 } from "../lib/bytes/bytes.ts";
 import { sizeKeyValue } from "../proto/gen/mvccpb.ts";
 import { isDeletion, type KeyVersion } from "./past/types.ts";
 

@@ -6,7 +6,7 @@ import { crc32 } from "node:zlib";
 import { digestPage, type PageLogins } from "../../src/api/admin/digest-page.ts";
 import type { HttpRequest } from "../../src/api/http/index.ts";
 import { Client, op } from "../../src/client/index.ts";
-import { KeyDigest } from "../../src/lib/key-digest.ts";
+import { KeyDigest } from "../../src/lib/keys/key-digest.ts";
 import { memberOptions, startMember, tempDir } from "../server/rig.ts";
 import { Served } from "./rig.ts";
 

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { goJson, omitEmpty } from "../../src/ctl/print/go-json.ts";
 import { table } from "../../src/ctl/print/table.ts";
 import { splitWords } from "../../src/ctl/words.ts";
-import { formatDuration, parseDuration } from "../../src/lib/duration.ts";
-import { decimalSize } from "../../src/lib/sizes.ts";
+import { formatDuration, parseDuration } from "../../src/lib/text/duration.ts";
+import { decimalSize } from "../../src/lib/text/sizes.ts";
 
 test("goJson() keeps 64-bit integers exact", () => {
   assert.equal(goJson({ id: 2n ** 64n - 1n, n: -5 }), '{"id":18446744073709551615,"n":-5}');

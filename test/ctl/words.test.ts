@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CommandError } from "../../src/cli/exit.ts";
 import { unquote } from "../../src/ctl/words.ts";
-import { goQuote } from "../../src/lib/go-quote.ts";
+import { goQuote } from "../../src/lib/text/go-quote.ts";
 
 test("goQuote() escapes what Go's %q escapes", () => {
   const cases: [string | Uint8Array, string][] = [

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { localZone } from "../../src/io/index.ts";
-import { parseTime } from "../../src/lib/moment.ts";
+import { parseTime } from "../../src/lib/text/moment.ts";
 
 const text = "2025-07-26 14:05";
 const read = (env: NodeJS.ProcessEnv) => parseTime(text, localZone(env), "");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BufferPool } from "../../src/lib/buffer-pool.ts";
+import { BufferPool } from "../../src/lib/bytes/buffer-pool.ts";
 
 test("a buffer is lent again only after it was given back, and only to one taker", () => {
   const pool = new BufferPool(100);

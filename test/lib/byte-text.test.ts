@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesOfText, textOfBytes } from "../../src/lib/byte-text.ts";
+import { bytesOfText, textOfBytes } from "../../src/lib/bytes/byte-text.ts";
 
 test("bytesOfText() takes back any bytes that textOfBytes() was given", () => {
   const all = Buffer.from(Array.from({ length: 256 }, (_, i) => i));

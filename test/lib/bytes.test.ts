@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allocateRoomy, widened } from "../../src/lib/bytes.ts";
+import { allocateRoomy, widened } from "../../src/lib/bytes/bytes.ts";
 
 test("a roomy buffer is widened in place, once", () => {
   const content = allocateRoomy(1000).fill(7);

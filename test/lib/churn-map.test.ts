@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ChurnMap } from "../../src/lib/churn-map.ts";
+import { ChurnMap } from "../../src/lib/collections/churn-map.ts";
 
 test("ChurnMap keeps its entries and their order across its copies", () => {
   const map = new ChurnMap<number, { key: number }>();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inHours, parseDuration, parsePeriod } from "../../src/lib/duration.ts";
+import { inHours, parseDuration, parsePeriod } from "../../src/lib/text/duration.ts";
 
 const hourMs = 3_600_000;
 

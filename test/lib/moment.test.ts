@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isRelative, parseMoment } from "../../src/lib/moment.ts";
+import { isRelative, parseMoment } from "../../src/lib/text/moment.ts";
 
 const nowMs = Date.parse("2026-12-27T12:00:00Z");
 

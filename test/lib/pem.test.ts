@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { test } from "node:test";
-import { certificatesIn, checkKeyPair, readPem, secretText } from "../../src/lib/pem.ts";
+import { certificatesIn, checkKeyPair, readPem, secretText } from "../../src/lib/secrets/pem.ts";
 
 test("a Secret's PEM may be UTF-16, and nothing else in it is changed", () => {
   const read = (field: string, text: string, encoding: BufferEncoding): string =>

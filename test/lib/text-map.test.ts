@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { fc } from "../../rigs/fast-check.ts";
 import { Lessor } from "../../src/core/lease/index.ts";
-import { TextMap, TextSet } from "../../src/lib/text-map.ts";
+import { TextMap, TextSet } from "../../src/lib/collections/text-map.ts";
 import { lease, newFixture, put, watch } from "../core/mvcc/fixture.ts";
 
 const hashedLengthMax = 16_383;

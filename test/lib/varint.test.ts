@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cursor, varintSize, varints } from "../../src/lib/varint.ts";
+import { Cursor, varintSize, varints } from "../../src/lib/bytes/varint.ts";
 
 test("a varint has protobuf's bytes, also above 32 and 53 bits", () => {
   const cases: [number, string][] = [

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { AuthStore } from "../../src/core/auth/index.ts";
-import { fromLatin1, toLatin1 } from "../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../src/lib/bytes/bytes.ts";
 import { describeStep } from "../../src/operator/auth/act.ts";
 import { encodeFields, passwordOf } from "../../src/operator/auth/objects.ts";
 import { planAuth } from "../../src/operator/auth/plan/plan.ts";

@@ -10,7 +10,7 @@ import { type ArchiverStatus, archiverStatusMessage } from "../../src/backup/ind
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { unpackEntries } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
-import { jsonFields } from "../../src/lib/json-fields.ts";
+import { jsonFields } from "../../src/lib/text/json-fields.ts";
 import { type EndedJob, type RunningJob, startJobOf, tempDir } from "./backup-rig.ts";
 
 export class Archiver implements AsyncDisposable {

@@ -8,7 +8,7 @@ import { Hopeless, NotYet, until } from "../../rigs/until.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
 import type { Client } from "../../src/client/index.ts";
 import type { LeaseId } from "../../src/core/types.ts";
-import { jsonFields } from "../../src/lib/json-fields.ts";
+import { jsonFields } from "../../src/lib/text/json-fields.ts";
 import type { Random } from "../../src/ports/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { ArchivedCluster } from "./archiver-rig.ts";

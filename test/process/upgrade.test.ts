@@ -14,7 +14,7 @@ import { Hopeless, until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
 import type { Revision } from "../../src/core/types.ts";
-import { v2Prefix } from "../../src/lib/reserved-keys.ts";
+import { v2Prefix } from "../../src/lib/keys/reserved-keys.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 
 /** Frequent cuts, so that a restarted member may need a snapshot from the other version. */

@@ -14,7 +14,7 @@ import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
 import type { Revision } from "../../src/core/types.ts";
 import { v2IndexKey } from "../../src/core/v2store/index.ts";
-import { v2Prefix } from "../../src/lib/reserved-keys.ts";
+import { v2Prefix } from "../../src/lib/keys/reserved-keys.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-v2-isolation-"));

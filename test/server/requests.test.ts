@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allocateRoomy } from "../../src/lib/bytes.ts";
+import { allocateRoomy } from "../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { decodeLogged, PendingRequests, timeoutError } from "../../src/server/requests.ts";
 

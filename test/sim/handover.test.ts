@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seededRandom } from "../../rigs/random.ts";
 import type { LeaseId } from "../../src/core/types.ts";
-import { fromLatin1 } from "../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../src/lib/bytes/bytes.ts";
 import { type EtcdError, quoinpb, rpcpb } from "../../src/proto/index.ts";
 import type { Member, Reply } from "../../src/server/index.ts";
 import { V2Scene } from "./l2/v2-scene.ts";

@@ -9,7 +9,7 @@ import {
   type V2Write,
 } from "../../src/core/v2store/index.ts";
 import { eventKey } from "../../src/core/v2store/layout.ts";
-import { fromLatin1 } from "../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { type Member, memberRoutes } from "../../src/server/index.ts";
 import { View } from "../../src/server/v2/view.ts";

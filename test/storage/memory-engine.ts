@@ -1,6 +1,6 @@
 // The Engine port in memory, for crash tests without the simulator.
 
-import { compareBytes } from "../../src/lib/bytes.ts";
+import { compareBytes } from "../../src/lib/bytes/bytes.ts";
 import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../src/ports/index.ts";
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");

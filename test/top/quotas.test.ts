@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Flags } from "../../src/cli/flags.ts";
 import { RpcError } from "../../src/client/index.ts";
-import { fromLatin1 } from "../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../src/lib/bytes/bytes.ts";
 import { newRule, type Rule } from "../../src/proto/gen/quotapb.ts";
 import type { TopContext } from "../../src/top/command.ts";
 import { quotaCommands } from "../../src/top/index.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { fc } from "../../rigs/fast-check.ts";
-import { textOfBytes } from "../../src/lib/byte-text.ts";
+import { textOfBytes } from "../../src/lib/bytes/byte-text.ts";
 import { changesBetween, kindOfChange } from "../../src/undo/changes.ts";
 import { parseSource } from "../../src/undo/past/source.ts";
 import type { KeyVersion } from "../../src/undo/past/types.ts";

@@ -4,7 +4,7 @@
  */
 import { crc32 } from "node:zlib";
 import { decodeKeyValue, type RangeResult } from "../../core/mvcc/index.ts";
-import { KeyDigest } from "../../lib/key-digest.ts";
+import { KeyDigest } from "../../lib/keys/key-digest.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import type { Member, Passwords } from "../../server/index.ts";
 import { basicLogin, type HttpRequest } from "../http/index.ts";

@@ -9,7 +9,7 @@
  *     Function  id 1, name 2, system_name 3, filename 4, start_line 5
  */
 import { gzipSync } from "node:zlib";
-import { varints } from "../../lib/varint.ts";
+import { varints } from "../../lib/bytes/varint.ts";
 
 /** A function on the stack, as V8 names it; its line counts from 0. */
 export interface Frame {

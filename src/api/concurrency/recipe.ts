@@ -1,7 +1,7 @@
 /** What Lock and Election share: the method wrapper and the layout of their keys. */
 
 import type { LeaseId, Revision } from "../../core/types.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall, type UnaryCall } from "../../rpc/index.ts";

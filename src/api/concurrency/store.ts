@@ -3,7 +3,7 @@
  * client, so its token and permissions apply.
  */
 import type { LeaseId, Revision } from "../../core/types.ts";
-import { afterPrefix } from "../../lib/bytes.ts";
+import { afterPrefix } from "../../lib/bytes/bytes.ts";
 import { mvccpb, rpcpb } from "../../proto/index.ts";
 import { Status, type StatusCode } from "../../rpc/index.ts";
 import type { LocalClient, LocalFailure, LocalStream, Origin } from "../local/index.ts";

@@ -1,6 +1,6 @@
 /** The client's end of an HTTP request, as gRPC methods and the count of usage see it. */
 import { Socket } from "node:net";
-import { remoteHostPort } from "../../lib/remote-address.ts";
+import { remoteHostPort } from "../../lib/network/remote-address.ts";
 import type { RemoteEnd } from "../../rpc/index.ts";
 
 /** Stands in for the connection: a client's certificate does not count through the gateway (etcd embed/serve.go). */

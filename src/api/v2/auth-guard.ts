@@ -1,8 +1,8 @@
 /** Decides who sent a v2 request and what they may do. v3's users and roles play no part. */
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { hexId } from "../../core/types.ts";
-import { textOfBytes } from "../../lib/byte-text.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { textOfBytes } from "../../lib/bytes/byte-text.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { HttpHead } from "../http/index.ts";
 import { basicLogin } from "../http/index.ts";
 import { commonNameOf } from "../v3/index.ts";

@@ -12,7 +12,7 @@ import {
   type V2Listing,
   type V2Write,
 } from "../../core/v2store/index.ts";
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import type { Member } from "../../server/index.ts";
 import { fromUtf8Bytes, HttpError, toUtf8Bytes } from "./admin-route.ts";
 import {

@@ -1,5 +1,5 @@
 /** Query strings and form bodies, read as Go's net/url reads them. Every string here is bytes in latin1. */
-import { fromLatin1, latin1Of } from "../../lib/bytes.ts";
+import { fromLatin1, latin1Of } from "../../lib/bytes/bytes.ts";
 
 /** The first value of each name. */
 export type Form = Map<string, string>;

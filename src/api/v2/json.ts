@@ -8,7 +8,7 @@ import {
   v2Errors,
   withoutRoot,
 } from "../../core/v2store/index.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 
 /** Any byte but the printable ASCII that Go's encoder leaves alone. */
 const specialByte = /[^ !#-%'-;=?-[\]-\x7f]/;

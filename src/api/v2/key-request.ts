@@ -8,7 +8,7 @@ import {
   v2Error,
   type WriteAction,
 } from "../../core/v2store/index.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { V2WatchRequest } from "../../server/index.ts";
 import type { Form } from "./form.ts";
 

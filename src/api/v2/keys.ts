@@ -9,7 +9,7 @@ import {
   type V2Listing,
   v2Error,
 } from "../../core/v2store/index.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { CallAccount, type Caller } from "../../server/index.ts";
 import { type HttpAnswer, peerOf } from "../http/index.ts";
 import { allowMethods, sendError, setKeyHeaders } from "./answers.ts";

@@ -1,6 +1,6 @@
 /** /v2/stats/self, /v2/stats/leader and /v2/stats/store. All figures are this member's, since its start. */
 import { hexId, noMember } from "../../core/types.ts";
-import { formatMs } from "../../lib/duration.ts";
+import { formatMs } from "../../lib/text/duration.ts";
 import { adminRoute, exactly, HttpError, ok } from "./admin-route.ts";
 import { AppendStats } from "./stats-appends.ts";
 import type { V2Context, V2Route } from "./types.ts";

@@ -1,6 +1,6 @@
 /** quoinpb.Clients, Quoin's own service: who loads this member, and the caps of users. */
 import { periodMs, type Row } from "../../core/usage/index.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { usagepb } from "../../proto/index.ts";
 import type { Method } from "../../rpc/index.ts";
 import type { Reply } from "../../server/index.ts";

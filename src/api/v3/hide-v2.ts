@@ -2,8 +2,8 @@
  * Keeps v3 clients away from the keys that hold v2's data. Requests are changed before they are
  * proposed, so every member applies the same entry, whatever its release.
  */
-import { emptyBytes } from "../../lib/bytes.ts";
-import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
+import { isV2Key, v2Prefix } from "../../lib/keys/reserved-keys.ts";
 import { rpcpb } from "../../proto/index.ts";
 
 /**

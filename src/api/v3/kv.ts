@@ -13,7 +13,7 @@ import {
   type TxnResult,
 } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
-import { isV2Key } from "../../lib/reserved-keys.ts";
+import { isV2Key } from "../../lib/keys/reserved-keys.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, rpcpb } from "../../proto/index.ts";
 import type { Method, UnaryCall } from "../../rpc/index.ts";

@@ -1,8 +1,8 @@
 /** etcdserverpb.Maintenance. Source: etcd server/etcdserver/api/v3rpc/maintenance.go. */
 import { serverVersion } from "../../core/membership/index.ts";
 import { hexId, type Index, noMember, revision } from "../../core/types.ts";
-import { BufferPool } from "../../lib/buffer-pool.ts";
-import { varints } from "../../lib/varint.ts";
+import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
+import { varints } from "../../lib/bytes/varint.ts";
 import { EtcdError, type quoinpb, requestText, rpcpb } from "../../proto/index.ts";
 import { LentMessage, type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { Caller, Reply, SnapshotSource } from "../../server/index.ts";

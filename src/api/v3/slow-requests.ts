@@ -3,7 +3,7 @@
  * values. Source: etcd server/etcdserver/api/v3rpc/interceptor.go, etcdserver/txn/util.go.
  */
 import { isTxnReadonly, type OpResult } from "../../core/mvcc/index.ts";
-import { formatMs } from "../../lib/duration.ts";
+import { formatMs } from "../../lib/text/duration.ts";
 import { type EtcdError, requestText, rpcpb } from "../../proto/index.ts";
 import type { MessageBytes, UnaryCall } from "../../rpc/index.ts";
 import type { ApiContext } from "./types.ts";

@@ -4,7 +4,7 @@ import type { AuthInfo } from "../../core/auth/index.ts";
 import type { WatchRecord, WatchStream } from "../../core/mvcc/index.ts";
 import type { Revision, WatchId } from "../../core/types.ts";
 import { prefixOf } from "../../core/usage/index.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
 import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
 import type { CallAccount } from "../../server/index.ts";

@@ -1,6 +1,6 @@
 /** Checks a base against the stored log (src/backup/archive/DESIGN.md#identity). */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import type { quoinpb } from "../../proto/index.ts";
 import { BackupError, isDamage, isOf } from "../errors.ts";
 import type { ArchiveBase, ArchivedHistory } from "./contents.ts";

@@ -1,6 +1,6 @@
 /** Chooses the state that a restore without a target takes. Does no I/O. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import { newestFirst, sequenceOf } from "../catalog/family.ts";
 import type { Manifest } from "../types.ts";
 import type { ArchivedHistory, ArchiveStretch } from "./contents.ts";

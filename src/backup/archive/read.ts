@@ -1,6 +1,6 @@
 /** Reads a history's log. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import { entryChecksum, quoinpb, unpackEntries } from "../../proto/index.ts";
 import { BackupError, isOf } from "../errors.ts";
 import {

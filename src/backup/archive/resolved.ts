@@ -1,7 +1,7 @@
 /** What a target resolves to, and the words for a target that does not. Does no I/O. */
 
 import { assert } from "../../lib/assert.ts";
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";

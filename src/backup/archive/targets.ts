@@ -1,7 +1,7 @@
 /** Turns a restore's target into a base and a part of a log. Does no I/O. */
 
-import { utcText } from "../../lib/moment.ts";
-import { quoted } from "../../lib/quoted.ts";
+import { utcText } from "../../lib/text/moment.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";

@@ -1,6 +1,6 @@
 /** Tells the user what a choice has passed over, or why there is none. Does no I/O. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,

@@ -1,6 +1,6 @@
 /** Removes the armor of an age file. The library does that only for a file that is in memory as a whole. */
 
-import { encodingOf } from "../../lib/text.ts";
+import { encodingOf } from "../../lib/text/text.ts";
 
 /** The first line, after its white space is removed. */
 const header = "-----BEGINAGEENCRYPTEDFILE-----";

@@ -2,10 +2,10 @@
 
 import { readFile } from "node:fs/promises";
 import { Encrypter, identityToRecipient } from "age-encryption";
-import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/age-file.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { readKeyText } from "../../lib/text.ts";
-import { slipIn } from "../../lib/typing-slips.ts";
+import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/secrets/age-file.ts";
+import { readKeyText } from "../../lib/text/text.ts";
+import { slipIn } from "../../lib/text/typing-slips.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 

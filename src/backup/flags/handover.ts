@@ -1,6 +1,6 @@
 /** The flags of `hand-over`, of `reopen`, and of the look-up of a pair. */
 
-import { quoted } from "../../lib/quoted.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import { handoverIdPattern } from "../archive-types.ts";
 import type { HandOverOptions, PairQuestion, ReopenOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";

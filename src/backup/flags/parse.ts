@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { quoted } from "../../lib/quoted.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import { BackupError } from "../errors.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";

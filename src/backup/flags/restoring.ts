@@ -3,9 +3,9 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { localZone } from "../../io/index.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
-import { parseMoment, parseTime, utcText } from "../../lib/moment.ts";
-import { passwordBytesMax } from "../../lib/password-limit.ts";
+import { passwordBytesMax } from "../../lib/secrets/password-limit.ts";
+import { jsonFields } from "../../lib/text/json-fields.ts";
+import { parseMoment, parseTime, utcText } from "../../lib/text/moment.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import type { PullOptions, RestoreJobOptions, SeedOptions, StandbyOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";

@@ -1,6 +1,6 @@
 /** The flags of the commands that store something: save, archive and copy. */
 
-import { parsePeriod } from "../../lib/duration.ts";
+import { parsePeriod } from "../../lib/text/duration.ts";
 import { ancestorsMax } from "../catalog/family.ts";
 import {
   type ArchiveOptions,

@@ -1,7 +1,7 @@
 /** Decides what an empty or garbled value does (src/backup/DESIGN.md#typed-values). */
 
-import { quoted } from "../../lib/quoted.ts";
-import { slipIn, slipInNumber } from "../../lib/typing-slips.ts";
+import { quoted } from "../../lib/text/quoted.ts";
+import { slipIn, slipInNumber } from "../../lib/text/typing-slips.ts";
 import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
 import { checkPath } from "../typed-path.ts";
 import { type FlagValues, invalid } from "./values.ts";

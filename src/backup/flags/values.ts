@@ -1,10 +1,10 @@
 /** Reads the flags of `quoin backup`. Throws BackupError InvalidConfig, which names the flag. */
 
 import type { Flags } from "../../cli/index.ts";
-import { parsePeriod } from "../../lib/duration.ts";
-import { parseTime } from "../../lib/moment.ts";
-import { quoted } from "../../lib/quoted.ts";
-import { slipInNumber } from "../../lib/typing-slips.ts";
+import { parsePeriod } from "../../lib/text/duration.ts";
+import { parseTime } from "../../lib/text/moment.ts";
+import { quoted } from "../../lib/text/quoted.ts";
+import { slipInNumber } from "../../lib/text/typing-slips.ts";
 import { BackupError } from "../errors.ts";
 
 export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);

@@ -1,7 +1,7 @@
 /** The result of `quoin backup list`, and its table. The plugin prints it too. */
 
-import { binarySize } from "../../lib/sizes.ts";
-import { table } from "../../lib/table.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
+import { table } from "../../lib/text/table.ts";
 import type { TimeLine } from "../archive/time-line.ts";
 import type { Gap } from "../archive-types.ts";
 import type { BackupProof, Lock } from "../types.ts";

@@ -1,6 +1,6 @@
 /** Finds the clusters of other names in the same storage that a restore or a promotion links to this one. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,

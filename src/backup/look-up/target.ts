@@ -1,6 +1,6 @@
 /** Finds the base and the point for a target. It needs no private key, but checks more with one. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,

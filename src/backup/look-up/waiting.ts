@@ -1,6 +1,6 @@
 /** Waits for the next segments of a history. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchivedHistory,
   type ArchiveStore,

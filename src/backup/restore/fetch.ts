@@ -1,7 +1,7 @@
 /** Downloads, decompresses and checks a stored snapshot, for verification and for restores. */
 import { statfs } from "node:fs/promises";
 import { HashedTail } from "../../client/index.ts";
-import { binarySize } from "../../lib/sizes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { SnapshotError, type SnapshotErrorCode } from "../../storage/snapshot/index.ts";
 import { BackupError, type BackupErrorCode, codeOf } from "../errors.ts";

@@ -1,6 +1,6 @@
 /** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   manifestsOf,

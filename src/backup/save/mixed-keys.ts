@@ -1,6 +1,6 @@
 /** Refuses to begin encrypting for post-quantum and classic keys together, as age does. */
 
-import { isMixed, mixedText } from "../../lib/age-file.ts";
+import { isMixed, mixedText } from "../../lib/secrets/age-file.ts";
 import { type ArchiveContents, manifestsOf } from "../archive/contents.ts";
 import { BackupError } from "../errors.ts";
 import type { Job } from "../job.ts";

@@ -1,7 +1,7 @@
 /** `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest. */
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
-import { binarySize } from "../../lib/sizes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 import { type ArchiveContents, takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
 import { writeClaim } from "../catalog/records.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";

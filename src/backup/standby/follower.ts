@@ -1,6 +1,6 @@
 /** Brings a standby's state up to the end of the archive. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveBase,
   type ArchivedHistory,

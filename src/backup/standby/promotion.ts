@@ -2,8 +2,8 @@
 
 import { accessSync, constants, readFileSync, statSync, unlinkSync } from "node:fs";
 import { messageOf } from "../../lib/caught.ts";
-import { quoted } from "../../lib/quoted.ts";
-import { readAnyText } from "../../lib/text.ts";
+import { quoted } from "../../lib/text/quoted.ts";
+import { readAnyText } from "../../lib/text/text.ts";
 import { anyHandover, handoverIdPattern, type Promotion } from "../archive-types.ts";
 import { BackupError, codeOf } from "../errors.ts";
 import type { Destination } from "../types.ts";

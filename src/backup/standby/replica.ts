@@ -3,7 +3,7 @@
 import { readdir, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
+import { jsonFields } from "../../lib/text/json-fields.ts";
 import { Replay } from "../../server/index.ts";
 import type { ArchiveBase } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";

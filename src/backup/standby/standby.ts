@@ -1,6 +1,6 @@
 /** `quoin backup standby`: follows the archive until it is promoted (src/backup/archive/DESIGN.md#standby). */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import { isLater } from "../archive/index.ts";
 import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";

@@ -1,6 +1,6 @@
 /** What a standby knows of the archive, kept up to date with few requests. */
 
-import { utcText } from "../../lib/moment.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,

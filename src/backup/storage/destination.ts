@@ -1,7 +1,7 @@
 /** The kinds of storage. Every choice between them is made here (src/backup/storage/DESIGN.md#kinds-of-storage). */
 
-import { quoted } from "../../lib/quoted.ts";
-import { slipInUrl } from "../../lib/typing-slips.ts";
+import { quoted } from "../../lib/text/quoted.ts";
+import { slipInUrl } from "../../lib/text/typing-slips.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { Destination } from "../types.ts";
 import { azure } from "./azure/kind.ts";

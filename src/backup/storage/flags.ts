@@ -2,8 +2,8 @@
 
 import { resolve } from "node:path";
 import { type FlagSpec, flag } from "../../cli/index.ts";
-import { quoted } from "../../lib/quoted.ts";
-import { slipIn, slipInUrl } from "../../lib/typing-slips.ts";
+import { quoted } from "../../lib/text/quoted.ts";
+import { slipIn, slipInUrl } from "../../lib/text/typing-slips.ts";
 import { checkPath } from "../typed-path.ts";
 import { parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
 import { invalidFlags, type Variables } from "./kind.ts";

@@ -1,6 +1,6 @@
 /** What each kind of storage provides to the Job, the operator and the plugin. */
 
-import { quoted } from "../../lib/quoted.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
 import { faultOf } from "../object-keys.ts";

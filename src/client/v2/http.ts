@@ -1,7 +1,7 @@
 /** HTTP/1.1 to one endpoint, over the sockets that the v3 client would open. */
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from "node:http";
-import { explainDial } from "../../lib/connection-failure.ts";
 import { longestTimerMs } from "../../lib/longest-timer.ts";
+import { explainDial } from "../../lib/network/connection-failure.ts";
 import { dialer, parseEndpoint, type TlsOptions } from "../tls.ts";
 import { ConnectionError, V2ClientError } from "./errors.ts";
 import { encodeFields, encodePath, type Fields } from "./url.ts";

@@ -1,6 +1,6 @@
-/** Paths and forms. Strings may hold any bytes, as lib/byte-text.ts describes. */
+/** Paths and forms. Strings may hold any bytes, as lib/bytes/byte-text.ts describes. */
 import { posix } from "node:path";
-import { bytesOfText } from "../../lib/byte-text.ts";
+import { bytesOfText } from "../../lib/bytes/byte-text.ts";
 
 /** A field that is undefined is not sent. */
 export type Fields = Readonly<Record<string, string | number | bigint | boolean | undefined>>;

@@ -1,5 +1,5 @@
 /** The set of keys that a user may read or write, stored as ranges. */
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import { findsBackwards, type Interval } from "./interval-tree.ts";
 import type { Permission } from "./types.ts";
 

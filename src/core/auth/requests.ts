@@ -2,7 +2,7 @@
  * Checks the permissions for key and lease requests. The check runs when the entry is applied,
  * because permissions may change after the proposal. Source: etcd server/etcdserver/apply/auth.go.
  */
-import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { LeaseId } from "../types.ts";
 import type { AuthStore } from "./store.ts";
 import type { AuthInfo, AuthResult } from "./types.ts";

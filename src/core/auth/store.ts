@@ -3,8 +3,8 @@
  * comes from the log and is deterministic. Source: etcd server/auth/store.go, range_perm_cache.go.
  */
 
-import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes.ts";
-import { TextMap } from "../../lib/text-map.ts";
+import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { TextMap } from "../../lib/collections/text-map.ts";
 import { isValidRange, KeySet } from "./key-set.ts";
 import { roleBytes, sumOf, userBytes } from "./sizes.ts";
 import {

@@ -4,8 +4,8 @@
  */
 
 import { assert } from "../../lib/assert.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
-import { TextMap, TextSet } from "../../lib/text-map.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
+import { TextMap, TextSet } from "../../lib/collections/text-map.ts";
 import { type LeaseId, leaseId, noLease } from "../types.ts";
 import { DeadlineQueue } from "./deadline-queue.ts";
 import {

@@ -1,7 +1,7 @@
 // Tracks the cluster's members, and validates and applies conf changes.
 
 import { assert } from "../../lib/assert.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { ClusterId, MemberId } from "../types.ts";
 import { clusterId, hexId } from "../types.ts";
 import type { MembershipError } from "./errors.ts";

@@ -3,7 +3,7 @@
  * Written byte for byte as Go's encoding/json does (field order, omitted empties, HTML escapes),
  * read as leniently as Go reads (unknown fields skipped, missing ones zero).
  */
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import type { MemberId } from "../types.ts";
 import { memberId } from "../types.ts";
 import type { Member } from "./member.ts";

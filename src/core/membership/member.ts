@@ -1,6 +1,6 @@
 // The Member record, and how member and cluster ids are computed.
 
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { ClusterId, MemberId } from "../types.ts";
 import { clusterId, memberId } from "../types.ts";
 

@@ -2,7 +2,7 @@
  * Parses and prints peer and client URLs as etcd does (client/pkg/types/urls.go, Go's net/url),
  * with the same error texts. Supports only the URL forms that members use.
  */
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 
 /** One URL, split. `text` is what etcd prints and hashes. */
 export interface MemberUrl {

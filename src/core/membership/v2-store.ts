@@ -3,7 +3,7 @@
  * membership there, and 3.6 still requires it. Source: etcd api/membership/store.go, api/v2store.
  */
 import { assert } from "../../lib/assert.ts";
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import { hexId, memberId } from "../types.ts";
 import type { ClusterState } from "./cluster.ts";
 import { decodeMember } from "./json.ts";

@@ -9,7 +9,7 @@
  *
  * The job pins the compact revision at its start, so that later compactions wait for it.
  */
-import { allocateBytes } from "../../lib/bytes.ts";
+import { allocateBytes } from "../../lib/bytes/bytes.ts";
 import type { Revision } from "../types.ts";
 import type { KeyTree } from "./key-index/key-tree.ts";
 import { decodeKeyValue } from "./key-value.ts";

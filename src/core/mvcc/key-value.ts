@@ -10,7 +10,7 @@
  *     0x12 length(KeyValue) KeyValue
  */
 
-import { varintSize } from "../../lib/varint.ts";
+import { varintSize } from "../../lib/bytes/varint.ts";
 import type { LeaseId, Revision, Version } from "../types.ts";
 import { noLease } from "../types.ts";
 

@@ -1,6 +1,6 @@
 // Elections: starts campaigns, answers vote requests and counts votes.
 
-import { emptyBytes, equalBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, equalBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { hexId, type MemberId, noMember, type Term } from "../types.ts";
 import { unknownTerm } from "./log.ts";
 import type { Raft } from "./raft.ts";

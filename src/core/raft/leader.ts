@@ -1,6 +1,6 @@
 // The leader's work: proposals, replication, quorum checks, leader transfer and ReadIndex.
 
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { hexId, type Index, type MemberId, noMember } from "../types.ts";
 import {
   type Configuration,

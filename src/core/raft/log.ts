@@ -2,7 +2,7 @@
 
 import { replaceMemberAdvice } from "../../lib/advice.ts";
 import { AssertionError, assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Index, Term } from "../types.ts";
 import { PackedEntries } from "./packed-entries.ts";
 import { type Entry, EntryType, type Snapshot } from "./types.ts";

@@ -1,7 +1,7 @@
 // The state of one Raft member, its role changes, and the sending of messages.
 
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { hexId, type Index, type MemberId, noMember, type Term } from "../types.ts";
 import {
   type Configuration,

@@ -1,7 +1,7 @@
 // The public interface of the Raft state machine.
 
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { type Index, type MemberId, noMember, type Term } from "../types.ts";
 import { toConfState } from "./conf-change.ts";
 import type { Config } from "./config.ts";

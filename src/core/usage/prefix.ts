@@ -1,5 +1,5 @@
 /** Chooses the prefix under which a key's requests are counted. */
-import { latin1Of } from "../../lib/bytes.ts";
+import { latin1Of } from "../../lib/bytes/bytes.ts";
 
 const slash = 0x2f;
 const colon = 0x3a;

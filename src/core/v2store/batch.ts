@@ -1,6 +1,6 @@
 /** The rows that one v2 transaction will write. Reads see these rows on top of the store. */
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import {
   childrenOf,
   decodeHead,

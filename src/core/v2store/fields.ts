@@ -2,8 +2,8 @@
  * The fields of a node's or an event's row. A count is a varint, as in protobuf. Bytes and latin1 text follow
  * their length.
  */
-import { allocateBytes, latin1Of } from "../../lib/bytes.ts";
-import { putVarint, varintSize } from "../../lib/varint.ts";
+import { allocateBytes, latin1Of } from "../../lib/bytes/bytes.ts";
+import { putVarint, varintSize } from "../../lib/bytes/varint.ts";
 
 /** A number is a safe integer that is not negative. */
 export type Field = number | string | Uint8Array;

@@ -18,8 +18,8 @@
  * No path contains a double slash. So the children of /a are the keys that begin with `n/a//`, and all its
  * descendants are the keys that begin with `n/a/`.
  */
-import { emptyBytes, fromLatin1, toLatin1 } from "../../lib/bytes.ts";
-import { v2Prefix } from "../../lib/reserved-keys.ts";
+import { emptyBytes, fromLatin1, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { v2Prefix } from "../../lib/keys/reserved-keys.ts";
 import { checkRow, encodeFields, type Field, FieldReader } from "./fields.ts";
 import { type RowRange, type Rows, type V2Event, type V2Node, writeActions } from "./types.ts";
 

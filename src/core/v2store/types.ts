@@ -2,7 +2,7 @@
  * The records of the v2 tree. A path is a latin1 string of bytes that begins with a slash and has no empty,
  * `.` or `..` element. A path of one element is a root: a directory that always exists and cannot be changed.
  */
-import type { TextMap } from "../../lib/text-map.ts";
+import type { TextMap } from "../../lib/collections/text-map.ts";
 
 /** A key or a directory. */
 export interface V2Node {

@@ -1,6 +1,6 @@
 /** What each v2 write does to the tree. test/compat/v2 compares the results with etcd 3.5's. */
 import { assertNever } from "../../lib/assert.ts";
-import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Batch } from "./batch.ts";
 import { type V2Error, type V2ErrorCode, v2Error } from "./errors.ts";
 import { ForeignRowError } from "./fields.ts";

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { CommandError, exitCode, type Invocation } from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
 import { RpcError } from "../../client/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { openClient } from "../globals.ts";
 
 /** The size of a check: s, m, l, xl. */

@@ -1,7 +1,7 @@
 // `etcdctl defrag`: defragments running members, one at a time.
 
 import { type Command, CommandError, exitCode } from "../../cli/index.ts";
-import { formatDuration } from "../../lib/duration.ts";
+import { formatDuration } from "../../lib/text/duration.ts";
 import { openClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import { askedEndpoints, clusterFlag, reason } from "./endpoint.ts";

@@ -10,7 +10,7 @@ import {
 import { type Client, RpcError } from "../../client/index.ts";
 import type { Revision } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { formatDuration } from "../../lib/duration.ts";
+import { formatDuration } from "../../lib/text/duration.ts";
 import { asCommandError, endpointsOf, openClient, refusal } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus } from "../print/printer.ts";

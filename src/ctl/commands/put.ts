@@ -3,7 +3,7 @@
 import { badArgs, type Command, type FlagSpec, type Flags, parseHexId } from "../../cli/index.ts";
 import { methods } from "../../client/index.ts";
 import type { LeaseId } from "../../core/types.ts";
-import { bytesOfText } from "../../lib/byte-text.ts";
+import { bytesOfText } from "../../lib/bytes/byte-text.ts";
 import { messageOf } from "../../lib/caught.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import { withClient } from "../globals.ts";

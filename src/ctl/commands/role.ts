@@ -9,7 +9,7 @@ import {
   type Subcommand,
 } from "../../cli/index.ts";
 import { prefixEnd } from "../../client/index.ts";
-import { bytesOfText, textOfBytes } from "../../lib/byte-text.ts";
+import { bytesOfText, textOfBytes } from "../../lib/bytes/byte-text.ts";
 import { withClient } from "../globals.ts";
 import { printerOf } from "../print/index.ts";
 

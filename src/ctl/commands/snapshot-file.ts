@@ -14,7 +14,7 @@ import {
   Progress,
   type Subcommand,
 } from "../../cli/index.ts";
-import { decimalSize } from "../../lib/sizes.ts";
+import { decimalSize } from "../../lib/text/sizes.ts";
 import { goJson } from "../print/go-json.ts";
 import { table } from "../print/table.ts";
 import { type NewMember, newMember, newMemberFlags } from "./new-member.ts";

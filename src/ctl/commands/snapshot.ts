@@ -15,7 +15,7 @@ import {
   type Subcommand,
 } from "../../cli/index.ts";
 import { type Client, HashedTail, RpcError } from "../../client/index.ts";
-import { bytesOfText } from "../../lib/byte-text.ts";
+import { bytesOfText } from "../../lib/bytes/byte-text.ts";
 import { GatheringWriter } from "../gathering-writer.ts";
 import { endpointsOf, openClient } from "../globals.ts";
 import { type LoadWork, snapshotFileCommands } from "./snapshot-file.ts";

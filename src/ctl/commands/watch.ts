@@ -17,7 +17,7 @@ import {
   type WatchOptions,
   type WatchStream,
 } from "../../client/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import * as rpcpb from "../../proto/gen/rpcpb.ts";
 import { runChild } from "../child.ts";
 import { withClient } from "../globals.ts";

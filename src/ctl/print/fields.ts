@@ -1,7 +1,7 @@
 // --write-out=fields: one `"Name" : value` per line, with Go's quoting.
 
 import type { Output } from "../../cli/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import type { mvccpb, rpcpb } from "../../proto/client/index.ts";
 import {
   alarmName,

@@ -1,6 +1,6 @@
 // Member and endpoint lists as rows, shared by the simple and table formats.
 
-import { decimalSize } from "../../lib/sizes.ts";
+import { decimalSize } from "../../lib/text/sizes.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus } from "./printer.ts";
 

@@ -1,7 +1,7 @@
 // The flags for the connection and the output that Quoin's own commands share.
 
 import { badArgs, type FlagSpec, type Flags, flag, inSection } from "../../cli/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { globalFlags } from "../global-flags.ts";
 
 export const connectionFlags: readonly FlagSpec[] = inSection(

@@ -4,7 +4,7 @@
  */
 
 import { CommandError, type Flags, HelpRequested } from "../../cli/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { failure } from "./command.ts";
 
 /**

@@ -2,7 +2,7 @@
 
 import { CommandError } from "../../cli/index.ts";
 import { ClusterError, ConnectionError, V2Client, V2ClientError } from "../../client/v2/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { askSecret } from "../stdin.ts";
 import { readTlsFiles } from "../tls-flags.ts";
 import { errorWithCode, failure, flag, type V2Invocation, v2ExitCode } from "./command.ts";

@@ -1,6 +1,6 @@
 /** The commands that read and write keys and directories. */
 import { type KeyResult, Keys, type V2NodeJson } from "../../client/v2/index.ts";
-import { textOfBytes } from "../../lib/byte-text.ts";
+import { textOfBytes } from "../../lib/bytes/byte-text.ts";
 import { readAll } from "../stdin.ts";
 import {
   errorWithCode,

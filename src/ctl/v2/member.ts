@@ -1,6 +1,6 @@
 /** The v2 command `member`. */
 import type { V2Member } from "../../client/v2/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { failure, requireArgs, type V2Command, type V2Invocation } from "./command.ts";
 import { connect } from "./connect.ts";
 

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { assert, assertNever } from "../../lib/assert.ts";
-import { quoted } from "../../lib/quoted.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import { issueLeaf } from "../../pki/index.ts";
 import { textOf } from "../cluster/observe/index.ts";
 import type { AuthSession, Grant } from "../etcd/index.ts";

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { passwordBytesMax } from "../../lib/password-limit.ts";
+import { passwordBytesMax } from "../../lib/secrets/password-limit.ts";
 import { componentSave, labelBackupOf } from "../backup/objects/names.ts";
 import {
   authoritySecretName,

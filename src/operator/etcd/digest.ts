@@ -1,7 +1,7 @@
 /** Gets a member's `KeyDigest`, with which an import compares old and new members. */
 import { crc32 } from "node:zlib";
 import type { Client, RpcError } from "../../client/index.ts";
-import { KeyDigest } from "../../lib/key-digest.ts";
+import { KeyDigest } from "../../lib/keys/key-digest.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 import { get, textOf } from "./page.ts";
 

@@ -4,7 +4,7 @@ import { connect } from "node:http2";
 import type { TLSSocket } from "node:tls";
 import type { Client } from "../../client/index.ts";
 import { dialLookup } from "../../dns/index.ts";
-import { v2Prefix } from "../../lib/reserved-keys.ts";
+import { v2Prefix } from "../../lib/keys/reserved-keys.ts";
 import { readCertificate } from "../../pki/index.ts";
 import { BodyTooLarge } from "../../ports/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { ArchiveTarget } from "../../backup/index.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
+import { jsonFields } from "../../lib/text/json-fields.ts";
 import type { KubeObject } from "../runtime/objects.ts";
 import { annotationTargeted, hasTarget } from "./archive.ts";
 import { annotationEncrypted, type EtcdBackupSchedule } from "./backup.ts";

@@ -1,5 +1,5 @@
 /** How far a backup, a restore or a joining member is. */
-import { binarySize } from "../../lib/sizes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 
 export interface WorkProgress {
   /** Such as `upload`, `verify`, `download` or `install`. */

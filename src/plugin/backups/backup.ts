@@ -1,7 +1,7 @@
 /** `kubectl quoin backup`: creates an EtcdBackup. */
 
 import { UsageError } from "../../cli/index.ts";
-import { isMixed, mixedText } from "../../lib/age-file.ts";
+import { isMixed, mixedText } from "../../lib/secrets/age-file.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   type BackupOptions,

@@ -2,8 +2,8 @@
 
 import type { ArchiveTarget } from "../../backup/index.ts";
 import { UsageError } from "../../cli/index.ts";
-import { parseMoment, utcText } from "../../lib/moment.ts";
-import { quoted } from "../../lib/quoted.ts";
+import { parseMoment, utcText } from "../../lib/text/moment.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import type { Flags } from "../commands/flags.ts";
 import type { CommandContext } from "../context.ts";
 

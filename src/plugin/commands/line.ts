@@ -1,7 +1,7 @@
 /** Turns the parsed arguments and flags into what a command of `kubectl quoin` reads. */
 import { type Invocation, UsageError } from "../../cli/index.ts";
-import { parsePeriod } from "../../lib/duration.ts";
-import { quoted } from "../../lib/quoted.ts";
+import { parsePeriod } from "../../lib/text/duration.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import type { Flags } from "./flags.ts";
 
 export interface CommandLine {

@@ -1,5 +1,5 @@
 /** Translates etcd's settings to spec.etcdOptions and spec.extraArgs, and reports the rest. */
-import { parseDuration } from "../../lib/duration.ts";
+import { parseDuration } from "../../lib/text/duration.ts";
 import type { EtcdOptions } from "../../operator/types/index.ts";
 import { type ImportDraft, take } from "./draft.ts";
 

@@ -1,7 +1,7 @@
 /** Text for terminals: tables, ages and sizes as kubectl prints them. */
-import { binarySize } from "../../lib/sizes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 
-export { table } from "../../lib/table.ts";
+export { table } from "../../lib/text/table.ts";
 
 /** A document of `-o json`. It has one line, so that `--watch` prints one document a line. */
 export const jsonLine = (document: object): string => `${JSON.stringify(document)}\n`;

@@ -1,5 +1,5 @@
 /** `kubectl quoin users`: a cluster's authentication, users, roles and clients. */
-import { quoted } from "../../lib/quoted.ts";
+import { quoted } from "../../lib/text/quoted.ts";
 import { isNotFound, type Resource } from "../../operator/runtime/index.ts";
 import {
   authenticationOf,

@@ -1,6 +1,6 @@
 /** Finds what would keep today's clients out of the new cluster. No message has a secret. */
 import { isDeepStrictEqual } from "node:util";
-import { secretText } from "../../lib/pem.ts";
+import { secretText } from "../../lib/secrets/pem.ts";
 import {
   clientSecretName,
   hasTls,

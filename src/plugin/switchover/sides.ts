@@ -1,5 +1,5 @@
 /** Reads the two clusters of a switchover, each through its own connection. */
-import { secretText } from "../../lib/pem.ts";
+import { secretText } from "../../lib/secrets/pem.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   type EtcdBackupSchedule,

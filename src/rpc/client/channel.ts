@@ -1,6 +1,6 @@
 /** A channel to one server address. It connects on demand, backs off and starts calls. */
 import type * as net from "node:net";
-import { explainDial } from "../../lib/connection-failure.ts";
+import { explainDial } from "../../lib/network/connection-failure.ts";
 import { Status } from "../status.ts";
 import type { CallSink, ClientCall } from "./call.ts";
 import { ClientConnection } from "./connection.ts";

@@ -2,8 +2,8 @@
 
 import type { Socket } from "node:net";
 import { assert } from "../../lib/assert.ts";
-import { ChurnMap } from "../../lib/churn-map.ts";
-import { remoteHostPort } from "../../lib/remote-address.ts";
+import { ChurnMap } from "../../lib/collections/churn-map.ts";
+import { remoteHostPort } from "../../lib/network/remote-address.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { RpcLimits } from "../server/limits.ts";
 import { Fields } from "../server/request-head.ts";

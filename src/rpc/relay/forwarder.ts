@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { ChurnMap } from "../../lib/churn-map.ts";
+import { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock } from "../../ports/index.ts";
 import { detached } from "../server/inbox.ts";
 import { queuedLength } from "../server/send-queue.ts";

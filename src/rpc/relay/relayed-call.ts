@@ -2,7 +2,7 @@
 
 import { AssertionError } from "../../lib/assert.ts";
 import { messageOf, stackOf } from "../../lib/caught.ts";
-import type { ChurnMap } from "../../lib/churn-map.ts";
+import type { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type Ledger, largeAnswerBytes, lessAdvice } from "../server/account.ts";
 import { detached } from "../server/inbox.ts";

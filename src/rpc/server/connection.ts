@@ -1,7 +1,7 @@
 /** The server's side of one HTTP/2 connection. Section numbers refer to RFC 9113. */
 import type * as net from "node:net";
 import { stackOf } from "../../lib/caught.ts";
-import { remoteHostPort } from "../../lib/remote-address.ts";
+import { remoteHostPort } from "../../lib/network/remote-address.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { Gzip } from "../compression.ts";
 import { frameOf, goAwayFrame, settingsFrame } from "../http2/control-frames.ts";

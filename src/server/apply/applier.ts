@@ -9,7 +9,7 @@ import { asConfChangeV2, EntryType } from "../../core/raft/index.ts";
 import type { Index, Term } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { errorOf } from "../../lib/caught.ts";
-import { formatMs } from "../../lib/duration.ts";
+import { formatMs } from "../../lib/text/duration.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { EtcdError, raftpb, requestText, type rpcpb } from "../../proto/index.ts";
 import { BootError } from "../errors.ts";

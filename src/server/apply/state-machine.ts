@@ -21,7 +21,7 @@ import {
 import type { ClusterId, Index, LeaseId, Revision, Term } from "../../core/types.ts";
 import { headKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { SortedRuns } from "../../lib/sorted-runs.ts";
+import { SortedRuns } from "../../lib/collections/sorted-runs.ts";
 import type { Cancel, Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, leasepb, quoinpb, type quotapb, rpcpb } from "../../proto/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";

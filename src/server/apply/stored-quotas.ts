@@ -1,6 +1,6 @@
 /** The replicated rules: what a change leaves, and their meta row. */
 import { type KvStore, type QuotaRule, QuotaRules } from "../../core/mvcc/index.ts";
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { EtcdError, quotapb } from "../../proto/index.ts";
 
 const rulesMax = 4096;

@@ -4,7 +4,7 @@
 
 import { availableParallelism } from "node:os";
 import { hash, verify } from "@node-rs/bcrypt";
-import { passwordBytesMax } from "../../lib/password-limit.ts";
+import { passwordBytesMax } from "../../lib/secrets/password-limit.ts";
 import { threadsFor } from "../../pool/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 

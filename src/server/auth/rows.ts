@@ -1,6 +1,6 @@
 /** Reads and writes the auth rows in etcd's exact format (server/storage/schema/auth*.go). */
 import type { AuthRows, AuthStore, Permission, Role, User } from "../../core/auth/index.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { authpb } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 

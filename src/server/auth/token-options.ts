@@ -2,8 +2,8 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messageOf } from "../../lib/caught.ts";
-import { parseDuration } from "../../lib/duration.ts";
-import { readPem } from "../../lib/pem.ts";
+import { readPem } from "../../lib/secrets/pem.ts";
+import { parseDuration } from "../../lib/text/duration.ts";
 import { EtcdError } from "../../proto/index.ts";
 import { JsonWebTokens, type JwtKey, type SignMethod, signMethods } from "./jwt.ts";
 import { noTokens, RememberedTokens, randomPrefix, type Tokens } from "./tokens.ts";

@@ -5,7 +5,7 @@
 import type { Crc32c } from "../../core/mvcc/index.ts";
 import { revision } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
 import { authpb, leasepb } from "../../proto/index.ts";
 import type { Backend, BackendMeta } from "../../storage/backend/index.ts";

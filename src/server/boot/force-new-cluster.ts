@@ -17,7 +17,7 @@ import {
   LostEntries,
 } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, index, type MemberId, noMember, term } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import {
   encodeLogEntry,
   type membershippb,

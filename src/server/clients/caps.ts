@@ -3,8 +3,8 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import { decodeKeyValue, type KeyValue, type TxnResult } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
-import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
-import { capsKey } from "../../lib/reserved-keys.ts";
+import { emptyBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
+import { capsKey } from "../../lib/keys/reserved-keys.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, ProtoError, rpcpb, usagepb } from "../../proto/index.ts";
 import { RowHold } from "../apply/row-hold.ts";

@@ -1,9 +1,9 @@
 /** Validates the flags, in the order and wording of etcd's embed.Config.Validate. */
 import { isHostPort, type MemberUrl } from "../../core/membership/index.ts";
-import { formatMs } from "../../lib/duration.ts";
-import { goQuote } from "../../lib/go-quote.ts";
-import { parseHostPort } from "../../lib/host-port.ts";
-import { checkTlsVersions } from "../../lib/tls-versions.ts";
+import { parseHostPort } from "../../lib/network/host-port.ts";
+import { checkTlsVersions } from "../../lib/network/tls-versions.ts";
+import { formatMs } from "../../lib/text/duration.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { isDiscovered } from "./discovery.ts";
 import { type FlagOptions, flags } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";

@@ -1,6 +1,6 @@
 /** Reads flags from the command line and from ETCD_* variables. */
 
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import type { Fields, LogLevel } from "../../ports/index.ts";
 import { flagTable } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";

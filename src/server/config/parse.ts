@@ -1,6 +1,6 @@
 /** Turns the command line, the environment or a configuration file into a ServerConfig. */
 import { parseInitialCluster } from "../../core/membership/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { quoinVersion } from "../../lib/version.ts";
 import type { LogLevel } from "../../ports/index.ts";
 import { type BuildInfo, flagsText, unknownBuild, usageText, versionText } from "./about.ts";

@@ -1,5 +1,5 @@
 /** Combines the TLS flags into one record for clients and one for peers. */
-import { tlsVersionsOf } from "../../lib/tls-versions.ts";
+import { tlsVersionsOf } from "../../lib/network/tls-versions.ts";
 import { listOrNone } from "./flag.ts";
 import type { FlagOptions } from "./flag-table.ts";
 

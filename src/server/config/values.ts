@@ -1,6 +1,6 @@
 /** Parses booleans, integers and durations as Go does, with Go's error texts. */
 
-import { durationOrError } from "../../lib/duration.ts";
+import { durationOrError } from "../../lib/text/duration.ts";
 
 export type Parsed<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };

@@ -4,7 +4,7 @@ import {
   hasDuplicateUrl,
   type MemberUrl,
 } from "../../core/membership/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import type { ServerConfig } from "./types.ts";
 
 /** Why a new cluster may not be formed with this configuration, or undefined. */

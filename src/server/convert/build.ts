@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { type Entry, EntryType } from "../../core/raft/index.ts";
 import { hexId, index, noMember } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { encodeLogEntry, rpcpb } from "../../proto/index.ts";
 import { childOf } from "../../storage/backend/index.ts";
 import {

@@ -1,6 +1,6 @@
 /** Implements `etcdutl check-conversion`, which tells whether etcd's data folder would convert. */
 import { hexId } from "../../core/types.ts";
-import { isV2Key } from "../../lib/reserved-keys.ts";
+import { isV2Key } from "../../lib/keys/reserved-keys.ts";
 import { isEtcdSnapDir, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";

@@ -1,7 +1,7 @@
 /** Decides whether a data folder of etcd is converted, and keeps etcd out meanwhile (DESIGN.md#steps). */
 import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
-import { binarySize } from "../../lib/sizes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 import { type Disk, pause } from "../../ports/index.ts";
 import { isEtcdSnapDir, isOutOfSpace, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";

@@ -11,7 +11,7 @@ import {
 } from "../../core/membership/index.ts";
 import { type ConfState, type Entry, EntryType, emptyBoot } from "../../core/raft/index.ts";
 import { type ClusterId, hexId, type Index } from "../../core/types.ts";
-import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Disk, Logger, Row } from "../../ports/index.ts";
 import { metaOfBucket, quotasInBucket } from "../../storage/backend/index.ts";
 import { SnapshotRevisions, Snapshotter } from "../../storage/snapshot/index.ts";

@@ -16,7 +16,7 @@ import {
   type V2Write,
   type WriteAction,
 } from "../../core/v2store/index.ts";
-import { asBuffer, toLatin1 } from "../../lib/bytes.ts";
+import { asBuffer, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { applyToMembers } from "../boot/data-dir.ts";
 import { BootError } from "../errors.ts";
 import { decodeLogged } from "../requests.ts";

@@ -14,7 +14,7 @@ import {
   type V2Write,
 } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
 
 const putsOfTxn = 1000;

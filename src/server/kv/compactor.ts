@@ -3,7 +3,7 @@
  * compactions. Source: etcd server/etcdserver/api/v3compactor/{periodic,revision}.go.
  */
 import type { Revision } from "../../core/types.ts";
-import { formatMs } from "../../lib/duration.ts";
+import { formatMs } from "../../lib/text/duration.ts";
 import type { Cancel, Clock, Logger } from "../../ports/index.ts";
 import type { EtcdError } from "../../proto/index.ts";
 

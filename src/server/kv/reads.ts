@@ -9,7 +9,7 @@ import {
   type TxnResult,
 } from "../../core/mvcc/index.ts";
 import { type Revision, revision } from "../../core/types.ts";
-import type { BufferPool } from "../../lib/buffer-pool.ts";
+import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { Clock, Row } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { BackendView } from "../../storage/backend/index.ts";

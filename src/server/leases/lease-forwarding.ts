@@ -11,7 +11,7 @@
 import type { TimeToLive } from "../../core/lease/index.ts";
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
 import { type LeaseId, leaseId, type MemberId, noMember } from "../../core/types.ts";
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, leasepb, rpcpb } from "../../proto/index.ts";
 import type { Reply } from "../requests.ts";

@@ -7,7 +7,7 @@
 import type { Renewed, TimeToLive } from "../../core/lease/index.ts";
 import type { Member as MemberRecord } from "../../core/membership/index.ts";
 import { type LeaseId, type MemberId, noMember } from "../../core/types.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Cancel, Clock, FaultPoint, Faults } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode, type rpcpb } from "../../proto/index.ts";
 import { etcdError } from "../apply/core-errors.ts";

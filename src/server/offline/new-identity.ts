@@ -28,7 +28,7 @@ import {
   type Term,
   term,
 } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Engine } from "../../ports/index.ts";
 import { raftpb, rpcpb } from "../../proto/index.ts";

@@ -1,9 +1,9 @@
 /** Changes the rules, and reports the tenants' usage (DESIGN.md). */
 import { QuotaRules, type TenantSurvey, type TenantUsage } from "../../core/mvcc/index.ts";
 import type { MemberId } from "../../core/types.ts";
-import { textOfBytes } from "../../lib/byte-text.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
-import { quotaPrefixProblem } from "../../lib/quota-prefix.ts";
+import { textOfBytes } from "../../lib/bytes/byte-text.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
+import { quotaPrefixProblem } from "../../lib/keys/quota-prefix.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, type quoinpb, type quotapb, rpcpb } from "../../proto/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";

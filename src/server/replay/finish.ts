@@ -3,7 +3,7 @@ import type { History } from "../../core/mvcc/index.ts";
 import type { Revision } from "../../core/types.ts";
 import { v2IndexKey } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
 import { Backend, childOf, cloneRocksEngine } from "../../storage/backend/index.ts";
 import {

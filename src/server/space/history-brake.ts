@@ -2,8 +2,8 @@
 import type { AuthInfo } from "../../core/auth/index.ts";
 import { recordBytes, type TxnResult } from "../../core/mvcc/index.ts";
 import type { LeaseId } from "../../core/types.ts";
-import { textOfBytes } from "../../lib/byte-text.ts";
-import { emptyBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { textOfBytes } from "../../lib/bytes/byte-text.ts";
+import { emptyBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { EtcdError, rpcpb } from "../../proto/index.ts";
 import { leaseBytes } from "../apply/quota.ts";

@@ -12,7 +12,7 @@ import {
   v2Error,
   writeActions,
 } from "../../core/v2store/index.ts";
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import { requestTimeoutMs } from "../options.ts";
 import { gateRefusal } from "./gate.ts";
 import type { V2Host } from "./host.ts";

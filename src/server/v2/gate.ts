@@ -11,7 +11,7 @@ import {
   type V2Error,
   v2Error,
 } from "../../core/v2store/index.ts";
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { capabilitiesOf } from "../capabilities.ts";
 import { requestTimeoutMs } from "../options.ts";
 import type { V2Host } from "./host.ts";

@@ -15,8 +15,8 @@ import {
   type V2Node,
   type V2Read,
 } from "../../core/v2store/index.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
-import { TextMap } from "../../lib/text-map.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
+import { TextMap } from "../../lib/collections/text-map.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
 import type { Reply } from "../requests.ts";

@@ -10,7 +10,7 @@ import {
   type V2Read,
   type V2Write,
 } from "../../core/v2store/index.ts";
-import { capsKey } from "../../lib/reserved-keys.ts";
+import { capsKey } from "../../lib/keys/reserved-keys.ts";
 import type { rpcpb } from "../../proto/index.ts";
 import type { Caller } from "../caller.ts";
 import { V2Compaction } from "./compaction.ts";

@@ -8,7 +8,7 @@ import {
   type V2Event,
   v2IndexKey,
 } from "../../core/v2store/index.ts";
-import { equalBytes, fromLatin1 } from "../../lib/bytes.ts";
+import { equalBytes, fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
 import { boundsOf } from "./view.ts";
 

@@ -19,7 +19,7 @@ import {
   v2IndexKey,
 } from "../../core/v2store/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { rpcpb } from "../../proto/index.ts";
 import { RowHold } from "../apply/row-hold.ts";
 import type { StateMachine } from "../apply/state-machine.ts";

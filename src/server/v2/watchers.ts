@@ -17,7 +17,7 @@ import {
   type V2Event,
   v2Error,
 } from "../../core/v2store/index.ts";
-import { TextMap } from "../../lib/text-map.ts";
+import { TextMap } from "../../lib/collections/text-map.ts";
 import { serverError, type V2Host } from "./host.ts";
 import { View, withView } from "./view.ts";
 

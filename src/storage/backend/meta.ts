@@ -18,7 +18,7 @@
  */
 import type { ConfState } from "../../core/raft/types.ts";
 import { index, type MemberId, revision, term } from "../../core/types.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
 import { quoinpb } from "../../proto/index.ts";
 import { readU64, revRowKey, writeU64 } from "./keys.ts";

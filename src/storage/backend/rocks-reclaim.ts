@@ -2,7 +2,7 @@
 
 import { statfs } from "node:fs/promises";
 import RocksDB from "rocksdb-native";
-import { decimalSize } from "../../lib/sizes.ts";
+import { decimalSize } from "../../lib/text/sizes.ts";
 import type { Reclaim } from "../../ports/index.ts";
 import { bottomLevel, defaultTableBytes, runsOf } from "../tables/index.ts";
 import { count } from "./rocks-space.ts";

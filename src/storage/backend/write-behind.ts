@@ -1,7 +1,7 @@
 // Writes committed units to the engine in the background.
 
 import { assert } from "../../lib/assert.ts";
-import { equalBytes, toLatin1 } from "../../lib/bytes.ts";
+import { equalBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Hit, Row, WriteOp } from "../../ports/index.ts";
 import { revsFrom, rowKey } from "./keys.ts";

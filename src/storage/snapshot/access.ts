@@ -2,7 +2,7 @@
 // The rows have etcd's format (server/storage/schema/auth*.go).
 
 import { root } from "../../core/auth/index.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
 import { authpb } from "../../proto/index.ts";
 import { type RestoredAccess, SnapshotError } from "./types.ts";

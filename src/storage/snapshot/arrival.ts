@@ -1,6 +1,6 @@
 // Takes the revisions from a snapshot while it arrives (src/storage/snapshot/DESIGN.md#loading-a-stream).
 
-import { equalBytes } from "../../lib/bytes.ts";
+import { equalBytes } from "../../lib/bytes/bytes.ts";
 import { type File, type Row, StreamReader } from "../../ports/index.ts";
 import { parseRevisionKey } from "../backend/index.ts";
 import {

@@ -1,6 +1,6 @@
 // Writes some keys of a database as an etcd snapshot of their own. See src/undo/DESIGN.md#exporting.
 
-import { asBuffer, emptyBytes, toLatin1 } from "../../lib/bytes.ts";
+import { asBuffer, emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
 import { encodeRevisionKey, metaOfBucket } from "../backend/index.ts";
 import { type BucketSource, planBolt, writeBolt } from "./bolt/writer.ts";

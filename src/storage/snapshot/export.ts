@@ -1,7 +1,7 @@
 // Exports a view of the backend as an etcd snapshot (a bbolt file).
 
 import { createHash } from "node:crypto";
-import type { BufferPool } from "../../lib/buffer-pool.ts";
+import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { Row } from "../../ports/index.ts";
 import {
   type BackendView,

@@ -13,7 +13,7 @@ import {
   type Crc32c,
   type History,
 } from "../../core/mvcc/index.ts";
-import { asBuffer, emptyBytes } from "../../lib/bytes.ts";
+import { asBuffer, emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { File } from "../../ports/index.ts";
 
 /** Format 1 has no sizes of values. It is not read, so the rows give the index. */

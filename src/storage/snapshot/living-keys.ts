@@ -1,8 +1,8 @@
 // Counts the live keys in a snapshot file for `snapshot status`.
 
 import { assert } from "../../lib/assert.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
-import { TextSet } from "../../lib/text-map.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
+import { TextSet } from "../../lib/collections/text-map.ts";
 import type { mvccpb } from "../../proto/index.ts";
 
 /** A row of bucket `key`, in the order of the file. */

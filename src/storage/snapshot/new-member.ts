@@ -13,7 +13,7 @@ import {
 } from "../../core/membership/index.ts";
 import type { ConfState, Entry, HardState } from "../../core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../core/types.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Row } from "../../ports/index.ts";
 import { raftpb } from "../../proto/index.ts";

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import type { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createInflateRaw, createZstdDecompress } from "node:zlib";
-import { asBuffer } from "../../lib/bytes.ts";
+import { asBuffer } from "../../lib/bytes/bytes.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { useAnother } from "./bolt/leaf.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";

@@ -1,6 +1,6 @@
 // Reads the revisions of a snapshot file without restoring it.
 
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";

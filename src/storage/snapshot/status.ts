@@ -1,6 +1,6 @@
 // Computes the output of `etcdutl snapshot status`.
 
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";

@@ -2,7 +2,7 @@
 
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "../../core/mvcc/index.ts";
 import { ForeignRowError, raiseV2Index, v2IndexKey } from "../../core/v2store/index.ts";
-import { emptyBytes, equalBytes } from "../../lib/bytes.ts";
+import { emptyBytes, equalBytes } from "../../lib/bytes/bytes.ts";
 
 /** An encoded KeyValue begins with the key's tag and length, which are one byte each for this key. */
 const keyOffset = 2;

@@ -14,7 +14,7 @@
  * a key that no key of the block exceeds, and the block's handle.
  */
 import { xxh3 } from "@node-rs/xxhash";
-import type { Cursor } from "../../lib/varint.ts";
+import type { Cursor } from "../../lib/bytes/varint.ts";
 
 export const footerBytes = 53;
 /** Compression and checksum. A handle's size leaves them out. */

@@ -3,7 +3,7 @@
  * values. Source: RocksDB 10.5, db/version_edit.{h,cc} and db/log_format.h.
  */
 
-import { varints } from "../../lib/varint.ts";
+import { varints } from "../../lib/bytes/varint.ts";
 import { crc32c } from "../wal/index.ts";
 
 export interface ManifestTable {

@@ -1,7 +1,7 @@
 // Encodes sorted rows as one table file (format.ts).
 
-import { emptyBytes } from "../../lib/bytes.ts";
-import { putVarint, varints } from "../../lib/varint.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
+import { putVarint, varints } from "../../lib/bytes/varint.ts";
 import {
   BlockName,
   checksumOf,

@@ -1,6 +1,6 @@
 // Reads an engine's state from its table files (src/storage/tables/DESIGN.md#reading).
 
-import { compareBytes, equalBytes } from "../../lib/bytes.ts";
+import { compareBytes, equalBytes } from "../../lib/bytes/bytes.ts";
 import type { EngineCopy, EngineScans, Row, ScanRange } from "../../ports/index.ts";
 import { copyOf } from "./copy.ts";
 import { keySuffixBytes, tableName } from "./format.ts";

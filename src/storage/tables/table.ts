@@ -1,8 +1,8 @@
 // Reads the rows of one table file (format.ts), and checks every block.
 
 import { type FileHandle, open } from "node:fs/promises";
-import { compareBytes, emptyBytes, toLatin1 } from "../../lib/bytes.ts";
-import { Cursor } from "../../lib/varint.ts";
+import { compareBytes, emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { Cursor } from "../../lib/bytes/varint.ts";
 import { poolReads } from "../../pool/index.ts";
 import { awaitedLater, type Row, type ScanRange } from "../../ports/index.ts";
 import {

@@ -1,8 +1,8 @@
 // `quoin diff`: the keys that differ between two states.
 
 import { flag } from "../../cli/index.ts";
-import { equalBytes } from "../../lib/bytes.ts";
-import { isV2Key } from "../../lib/reserved-keys.ts";
+import { equalBytes } from "../../lib/bytes/bytes.ts";
+import { isV2Key } from "../../lib/keys/reserved-keys.ts";
 import { changesBetween, type KeyDifference, kindOfChange } from "../changes.ts";
 import { reservedReason } from "../past/reserved.ts";
 import { parseSource, sourceForms } from "../past/source.ts";

@@ -2,8 +2,8 @@
 
 import { badArgs, type FlagSpec, type Flags, flag, stringFlag } from "../../cli/index.ts";
 import { toBytes } from "../../client/index.ts";
-import { fromLatin1, toLatin1 } from "../../lib/bytes.ts";
-import { binarySize } from "../../lib/sizes.ts";
+import { fromLatin1, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { binarySize } from "../../lib/text/sizes.ts";
 import { parseSource } from "../past/source.ts";
 import type { AnswerPart, Source, StateOrigin } from "../past/types.ts";
 import { originText } from "../print/records.ts";

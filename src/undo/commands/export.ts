@@ -4,7 +4,7 @@ import { stat, writeFile } from "node:fs/promises";
 import { badArgs, CommandError, exitCode, flag } from "../../cli/index.ts";
 import { isEtcdError } from "../../client/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { NewFile } from "../new-file.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { ExportHead, Snapshot } from "../past/types.ts";

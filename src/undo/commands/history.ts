@@ -1,8 +1,8 @@
 // `quoin history`: the versions and deletions of keys.
 
 import { badArgs, boolFlag, flag } from "../../cli/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
-import { utcText } from "../../lib/moment.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
+import { utcText } from "../../lib/text/moment.ts";
 import { withAuthors } from "../authors/who.ts";
 import { parseSource } from "../past/source.ts";
 import {

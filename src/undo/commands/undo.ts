@@ -11,10 +11,10 @@ import {
   flag,
   goMessageOf,
 } from "../../cli/index.ts";
-import { fromLatin1 } from "../../lib/bytes.ts";
-import { goQuote } from "../../lib/go-quote.ts";
-import { isRelative } from "../../lib/moment.ts";
-import { readAnyText } from "../../lib/text.ts";
+import { fromLatin1 } from "../../lib/bytes/bytes.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
+import { isRelative } from "../../lib/text/moment.ts";
+import { readAnyText } from "../../lib/text/text.ts";
 import { statesWithoutUser, type UndoStates } from "../authors/by.ts";
 import { parseSource, sourceForms } from "../past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../past/types.ts";

@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { badArgs } from "../../cli/index.ts";
 import { localZone } from "../../io/index.ts";
-import { goQuote } from "../../lib/go-quote.ts";
-import { isRelative, parseMoment, utcText } from "../../lib/moment.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
+import { isRelative, parseMoment, utcText } from "../../lib/text/moment.ts";
 import type { Source } from "./types.ts";
 
 export const sourceForms =

@@ -10,7 +10,7 @@ export const isDeletion = (kv: KeyVersion): boolean => kv.version === 0;
 /** No page is empty. */
 export type Pages = AsyncIterable<readonly KeyVersion[]>;
 
-/** The keys that a command works on. `text` can hold any bytes (lib/byte-text.ts). */
+/** The keys that a command works on. `text` can hold any bytes (lib/bytes/byte-text.ts). */
 export interface Selection {
   readonly text: string;
   readonly isPrefix: boolean;

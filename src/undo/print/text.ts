@@ -1,9 +1,9 @@
 // Turns keys, values and messages into text that a terminal only displays.
 
 import { isUtf8 } from "node:buffer";
-import { bytesOfText } from "../../lib/byte-text.ts";
-import { asBuffer, toLatin1 } from "../../lib/bytes.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { bytesOfText } from "../../lib/bytes/byte-text.ts";
+import { asBuffer, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 
 /** Control and format characters (bidi among them), lone surrogates, and separators but the blank. */
 const invisible = /[^\p{L}\p{M}\p{N}\p{P}\p{S} \n]/gu;

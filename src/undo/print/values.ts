@@ -1,7 +1,7 @@
 // Shows values, and their differences line by line.
 
 import { structuredPatch } from "diff";
-import { emptyBytes } from "../../lib/bytes.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { printable, textOf } from "./text.ts";
 
 /** A line diff takes time in the square of the changed lines. Beyond this, both texts are shown whole. */

@@ -3,8 +3,8 @@
 import type { LoggedSpan } from "../../backup/reading/index.ts";
 import { CommandError, exitCode } from "../../cli/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { emptyBytes } from "../../lib/bytes.ts";
-import { goQuote } from "../../lib/go-quote.ts";
+import { emptyBytes } from "../../lib/bytes/bytes.ts";
+import { goQuote } from "../../lib/text/go-quote.ts";
 import { VersionDigest } from "../authors/digest.ts";
 import { changesBetween } from "../changes.ts";
 import type { AnswerPart, Author, KeyVersion, Pages, Question } from "../past/types.ts";

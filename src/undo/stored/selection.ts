@@ -1,8 +1,8 @@
 // The range of stored keys that a selection stands for.
 
 import { keyRange } from "../../client/index.ts";
-import { compareBytes } from "../../lib/bytes.ts";
-import { isV2Key, v2Prefix } from "../../lib/reserved-keys.ts";
+import { compareBytes } from "../../lib/bytes/bytes.ts";
+import { isV2Key, v2Prefix } from "../../lib/keys/reserved-keys.ts";
 import type { Selection } from "../past/types.ts";
 
 export class StoredRange {

@@ -17,7 +17,7 @@ import {
 import { CommandError, exitCode } from "../../cli/index.ts";
 import { HashedTail } from "../../client/index.ts";
 import { createDisk } from "../../io/index.ts";
-import { isAgeFile } from "../../lib/age-file.ts";
+import { isAgeFile } from "../../lib/secrets/age-file.ts";
 import { packingOf, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { reservedReason } from "../past/reserved.ts";
 import type { AnswerPart, KeyVersion, Question, StateOrigin } from "../past/types.ts";

@@ -1,6 +1,6 @@
 // Decides what an undo does with each key that differs.
 
-import { emptyBytes, toLatin1 } from "../../lib/bytes.ts";
+import { emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { KeyDifference } from "../changes.ts";
 import type { OtherWrites } from "./other-writes.ts";
 import type { Write } from "./plan.ts";

@@ -1,7 +1,7 @@
 // Finds the writes that revisions outside --changed-in made, and that a key's present state does not show.
 
 import { CommandError, exitCode } from "../../cli/index.ts";
-import { toLatin1 } from "../../lib/bytes.ts";
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import { isDeletion, type KeyVersion, type Pages } from "../past/types.ts";
 import type { RevisionSet } from "./revisions.ts";
 

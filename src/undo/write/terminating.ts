@@ -2,8 +2,8 @@
 // deletes a pod, a namespace or an object with finalizers.
 
 import { type Client, isEtcdError } from "../../client/index.ts";
-import { asBuffer, emptyBytes } from "../../lib/bytes.ts";
-import { jsonFields } from "../../lib/json-fields.ts";
+import { asBuffer, emptyBytes } from "../../lib/bytes/bytes.ts";
+import { jsonFields } from "../../lib/text/json-fields.ts";
 import { ProtoError, Reader } from "../../proto/index.ts";
 import type { KeyVersion } from "../past/types.ts";
 

@@ -12,7 +12,7 @@ import {
   type rpcpb,
   toText,
 } from "../../client/index.ts";
-import { equalBytes } from "../../lib/bytes.ts";
+import { equalBytes } from "../../lib/bytes/bytes.ts";
 import { isSameContent } from "../changes.ts";
 import type { LiveCluster } from "../past/cluster.ts";
 import { isDeletion, type KeyVersion, type Selection } from "../past/types.ts";

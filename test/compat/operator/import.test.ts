@@ -21,7 +21,7 @@ import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/mem
 import { until } from "../../../rigs/until.ts";
 import { op } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";
-import { KeyDigest } from "../../../src/lib/key-digest.ts";
+import { KeyDigest } from "../../../src/lib/keys/key-digest.ts";
 import {
   HashComparison,
   type ObserveContext,

@@ -8,7 +8,7 @@ import { defaultGeometry, type Geometry } from "../../../src/core/mvcc/key-index
 import { RevisionTable } from "../../../src/core/mvcc/key-index/revision-table.ts";
 import type { CompactedRow } from "../../../src/core/mvcc/types.ts";
 import { revision, version } from "../../../src/core/types.ts";
-import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { CompactionPass as OraclePass } from "./oracle/compaction.ts";
 import { KeyTree as OracleTree } from "./oracle/key-tree.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { KeyBuffer } from "../../../src/core/mvcc/key-index/key-buffer.ts";
 import type { KeyTree } from "../../../src/core/mvcc/key-index/key-tree.ts";
 import type { PageId } from "../../../src/core/mvcc/key-index/pages.ts";
-import { latin1Of } from "../../../src/lib/bytes.ts";
+import { latin1Of } from "../../../src/lib/bytes/bytes.ts";
 
 interface Found {
   readonly keys: string[];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readText } from "../../../src/lib/text.ts";
+import { readText } from "../../../src/lib/text/text.ts";
 import { parseServerConfig, type ServerConfig } from "../../../src/server/config/index.ts";
 
 /** Parses the file, and fails the test if it is rejected. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatMs } from "../../../src/lib/duration.ts";
+import { formatMs } from "../../../src/lib/text/duration.ts";
 import { checkedDuration, parseInteger } from "../../../src/server/config/values.ts";
 
 test("parseInteger() knows Go's prefixes, underscores and bounds", () => {

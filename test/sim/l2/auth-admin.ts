@@ -1,6 +1,6 @@
 /** Changes users and permissions while clients write, and chooses the user of each client's write. */
 import type { AuthInfo } from "../../../src/core/auth/index.ts";
-import { fromLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { authpb, rpcpb } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";

@@ -1,5 +1,5 @@
 /** A reference implementation of users, roles and permissions, for the requests of auth-admin.ts. */
-import { toLatin1 } from "../../../src/lib/bytes.ts";
+import { toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { authpb, type rpcpb } from "../../../src/proto/index.ts";
 import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
 

@@ -3,7 +3,7 @@
  * sorted by value in a txn, and removes them with one delete or one revocation.
  */
 import type { TxnResult } from "../../../src/core/mvcc/index.ts";
-import { fromLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member, Reply } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";

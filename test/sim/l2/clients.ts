@@ -1,6 +1,6 @@
 /** Writes and reads at random members; every answer is checked against the witness. */
 import type { AuthInfo } from "../../../src/core/auth/index.ts";
-import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { type EtcdError, rpcpb } from "../../../src/proto/index.ts";
 import type { HashKvResult, Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";

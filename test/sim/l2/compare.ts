@@ -1,5 +1,5 @@
 /** Compares a member's answers with the model's. */
-import { toLatin1 } from "../../../src/lib/bytes.ts";
+import { toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import type { Expected, KeyState } from "./model.ts";
 

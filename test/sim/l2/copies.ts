@@ -1,5 +1,5 @@
 /** The simulated engines' copies: a length, and then each row as two lengths, its key and its value. */
-import { Cursor, varints } from "../../../src/lib/varint.ts";
+import { Cursor, varints } from "../../../src/lib/bytes/varint.ts";
 import type { Engine, EngineCopy, StreamReader, WriteOp } from "../../../src/ports/index.ts";
 import type { SimSnapshot } from "../ports/engine.ts";
 

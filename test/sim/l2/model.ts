@@ -1,6 +1,6 @@
 /** A simple reference implementation of the key space. Every answer is checked against it. */
 import { headKey, raiseV2Index } from "../../../src/core/v2store/index.ts";
-import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { quoinpb, rpcpb } from "../../../src/proto/index.ts";
 import { type Lengths, QuotaModel } from "../../core/mvcc/quotas/model.ts";
 import type { AuthModel } from "./auth-model.ts";

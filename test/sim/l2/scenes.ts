@@ -2,7 +2,7 @@
  * Scripted faults for a cluster at rest. Each needs so many coincidences that random faults produce
  * it only once in hundreds of seeds. The usual checkers judge what the members do.
  */
-import { fromLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { Member } from "../../../src/server/index.ts";
 import { askLeader, type Wait, type World2 } from "./cluster.ts";

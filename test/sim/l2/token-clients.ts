@@ -3,7 +3,7 @@
  * handlers of src/api, where reads get their permission checks.
  */
 import { type ApiContext, v3Methods } from "../../../src/api/v3/index.ts";
-import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { EtcdError, rpcpb } from "../../../src/proto/index.ts";
 import type { MessageBytes, Method, UnaryCall } from "../../../src/rpc/index.ts";
 import { type Member, Passwords } from "../../../src/server/index.ts";

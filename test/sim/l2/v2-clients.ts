@@ -7,7 +7,7 @@ import {
   type V2Node,
   type V2Write,
 } from "../../../src/core/v2store/index.ts";
-import { fromLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import type { Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import type { World2 } from "./cluster.ts";

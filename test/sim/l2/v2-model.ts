@@ -6,7 +6,7 @@ import {
   type V2Node,
   type V2Write,
 } from "../../../src/core/v2store/index.ts";
-import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { Violation } from "../world.ts";
 import type { Model } from "./model.ts";
 

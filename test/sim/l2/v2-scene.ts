@@ -1,7 +1,7 @@
 /** A calm simulated cluster with v2, for tests that choose its faults themselves. Time is virtual. */
 import assert from "node:assert/strict";
 import type { V2Error, V2Event, V2Listing, V2Write } from "../../../src/core/v2store/index.ts";
-import { fromLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import {
   type Booted,

@@ -1,6 +1,6 @@
 /** Watch clients that move between members and check etcd's six watch guarantees. */
 import type { WatchRecord } from "../../../src/core/mvcc/index.ts";
-import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";

@@ -1,6 +1,6 @@
 // The Engine port in memory and virtual time.
 
-import { fromLatin1, toLatin1 } from "../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import type { Engine, EngineSnapshot, Row, ScanRange, WriteOp } from "../../../src/ports/index.ts";
 import type { SimRandom } from "../random.ts";
 import type { Actor, World } from "../world.ts";

@@ -1,7 +1,7 @@
 // Checks a file as `bbolt check` does (bbolt v1.5 tx_check.go). It shares no code with the reader
 // and writer under test.
 
-import { compareBytes } from "../../../src/lib/bytes.ts";
+import { compareBytes } from "../../../src/lib/bytes/bytes.ts";
 
 export interface CheckedBolt {
   /** Empty for a sound file. */

@@ -1,7 +1,7 @@
 /** Opens the archive at a target: loads a base into a folder, and replays the log on it. */
 
 import { dirname } from "node:path";
-import { utcText } from "../../../lib/moment.ts";
+import { utcText } from "../../../lib/text/moment.ts";
 import { Replay, ReplayError, type ReplayOptions } from "../../../server/index.ts";
 import {
   type ArchiveBase,

@@ -3,7 +3,7 @@
 import type { Agent } from "node:http";
 import type { TokenCredential } from "@azure/identity";
 import { StorageSharedKeyCredential } from "@azure/storage-blob";
-import { slipIn } from "../../../lib/typing-slips.ts";
+import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import type { AzureOptions } from "./options.ts";
 

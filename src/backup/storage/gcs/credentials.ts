@@ -12,9 +12,9 @@ import {
   OAuth2Client,
 } from "google-auth-library";
 import { dialLookup } from "../../../dns/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
-import { readAnyText } from "../../../lib/text.ts";
-import { slipIn } from "../../../lib/typing-slips.ts";
+import { jsonFields } from "../../../lib/text/json-fields.ts";
+import { readAnyText } from "../../../lib/text/text.ts";
+import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import type { GcsOptions } from "./options.ts";

@@ -5,7 +5,7 @@ import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { dialLookup } from "../../../dns/index.ts";
 import { messageOf } from "../../../lib/caught.ts";
-import { readPem } from "../../../lib/pem.ts";
+import { readPem } from "../../../lib/secrets/pem.ts";
 import { BackupError } from "../../errors.ts";
 import type { Variables } from "../kind.ts";
 import { proxyVariables } from "./proxy.ts";

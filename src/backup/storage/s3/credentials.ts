@@ -1,7 +1,7 @@
 /** Loads S3 credentials from the environment or from a service that may be briefly unavailable. */
 import { validateHeaderValue } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { slipIn } from "../../../lib/typing-slips.ts";
+import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";

@@ -8,8 +8,8 @@
  *     an older one     | 0 | record |
  *     record           | main | sub x 4 + 2 if a lease follows + 1 for a tombstone | create | version | bytes | lease, i64 |
  */
-import { emptyBytes, latin1Of } from "../../../lib/bytes.ts";
-import { Cursor, putVarint } from "../../../lib/varint.ts";
+import { emptyBytes, latin1Of } from "../../../lib/bytes/bytes.ts";
+import { Cursor, putVarint } from "../../../lib/bytes/varint.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
 import type { LeaseTable, Pin } from "../types.ts";
 import { History } from "./history.ts";

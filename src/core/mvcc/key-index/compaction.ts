@@ -8,7 +8,7 @@
  *
  * A key's rows are returned oldest first (src/core/mvcc/DESIGN.md#compaction).
  */
-import { latin1Of } from "../../../lib/bytes.ts";
+import { latin1Of } from "../../../lib/bytes/bytes.ts";
 import type { Revision } from "../../types.ts";
 import type { CompactedRow } from "../types.ts";
 import { KeyBuffer } from "./key-buffer.ts";

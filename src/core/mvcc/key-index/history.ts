@@ -2,8 +2,8 @@
  * Rebuilds the key index and lease attachments from stored rows, while the old store still serves.
  */
 
-import { toLatin1 } from "../../../lib/bytes.ts";
-import { TextMap } from "../../../lib/text-map.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
+import { TextMap } from "../../../lib/collections/text-map.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
 import { decodeKeyValue } from "../key-value.ts";
 import { CompactionPass } from "./compaction.ts";

@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../../../lib/assert.ts";
-import { allocateBytes, latin1Of, toLatin1 } from "../../../lib/bytes.ts";
+import { allocateBytes, latin1Of, toLatin1 } from "../../../lib/bytes/bytes.ts";
 import type { Revision, Version } from "../../types.ts";
 import { type Key, KeyBuffer } from "./key-buffer.ts";
 import { defaultGeometry, type Geometry, type PageId, Pages, valueAt } from "./pages.ts";

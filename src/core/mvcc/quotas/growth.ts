@@ -1,5 +1,5 @@
 /** Computes by how much a write would change its tenants, before it runs. */
-import { toLatin1 } from "../../../lib/bytes.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
 import { type Amount, type KeyRange, type KeyTree, keyRangeOf } from "../key-index/key-tree.ts";
 import { liveBytesOf } from "../key-index/revision-table.ts";
 import type { DeleteRangeRequest, PutRequest } from "../types.ts";

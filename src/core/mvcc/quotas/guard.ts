@@ -1,5 +1,5 @@
 /** Decides whether a write fits the quotas of its tenants (src/server/quotas/DESIGN.md#deciding). */
-import { equalBytes } from "../../../lib/bytes.ts";
+import { equalBytes } from "../../../lib/bytes/bytes.ts";
 import type { Amount, KeyTree } from "../key-index/key-tree.ts";
 import type { TxnPlan } from "../requests/txn.ts";
 import { CompareTarget, type PutRequest, type TxnRequest } from "../types.ts";

@@ -1,5 +1,5 @@
 /** The rules of quotas, and the tenants that they give a key. Prefixes are latin1. */
-import { afterPrefix, fromLatin1, latin1Of, toLatin1 } from "../../../lib/bytes.ts";
+import { afterPrefix, fromLatin1, latin1Of, toLatin1 } from "../../../lib/bytes/bytes.ts";
 import type { KeyRange } from "../key-index/key-tree.ts";
 
 /** A limit of 0 is none. No two rules have the same `prefix` and `eachChild`. */

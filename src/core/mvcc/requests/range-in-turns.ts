@@ -1,6 +1,6 @@
 /** Runs a long range over several event-loop turns, with the same result as `executeRange`. */
-import { compareBytes, emptyBytes } from "../../../lib/bytes.ts";
-import { SortedRuns } from "../../../lib/sorted-runs.ts";
+import { compareBytes, emptyBytes } from "../../../lib/bytes/bytes.ts";
+import { SortedRuns } from "../../../lib/collections/sorted-runs.ts";
 import type { KeyRange, KeyTree } from "../key-index/key-tree.ts";
 import { keyRangeOf } from "../key-index/key-tree.ts";
 import { decodeKeyValue } from "../key-value.ts";

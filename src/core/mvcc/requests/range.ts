@@ -2,7 +2,7 @@
  * Executes a Range request (etcd's server/etcdserver/txn/range.go). Count, limit, filters and order
  * come from the index. Values are read only for returned keys, unless the request sorts by value.
  */
-import { compareBytes } from "../../../lib/bytes.ts";
+import { compareBytes } from "../../../lib/bytes/bytes.ts";
 import { noLease } from "../../types.ts";
 import type { KeyRange, VisitedKey } from "../key-index/key-tree.ts";
 import { keyRangeOf } from "../key-index/key-tree.ts";

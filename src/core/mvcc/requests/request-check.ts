@@ -4,8 +4,8 @@
  * checks. The store does not repeat them for entries from the log.
  */
 
-import { toLatin1 } from "../../../lib/bytes.ts";
-import { TextSet } from "../../../lib/text-map.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
+import { TextSet } from "../../../lib/collections/text-map.ts";
 import type { KeyRange } from "../key-index/key-tree.ts";
 import type {
   DeleteRangeRequest,

@@ -8,7 +8,7 @@
  */
 
 import { assert } from "../../../lib/assert.ts";
-import { toLatin1 } from "../../../lib/bytes.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
 import { type LeaseId, noLease, type Revision, type Version } from "../../types.ts";
 import type { Key } from "../key-index/key-buffer.ts";
 import type { KeyTree } from "../key-index/key-tree.ts";

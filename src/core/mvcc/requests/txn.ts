@@ -3,7 +3,7 @@
  * operations are checked; then they run in order and see each other's writes (etcd's
  * server/etcdserver/txn/txn.go).
  */
-import { compareBytes, emptyBytes } from "../../../lib/bytes.ts";
+import { compareBytes, emptyBytes } from "../../../lib/bytes/bytes.ts";
 import { noLease } from "../../types.ts";
 import type { KeyRange } from "../key-index/key-tree.ts";
 import { keyRangeOf } from "../key-index/key-tree.ts";

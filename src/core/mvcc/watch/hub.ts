@@ -3,7 +3,7 @@
  * commits, and each event is encoded once for all of them. A watcher is unsynced if it started in
  * the past or its stream was full. It catches up in `syncUnsynced` and never delays a writer.
  */
-import { fromLatin1 } from "../../../lib/bytes.ts";
+import { fromLatin1 } from "../../../lib/bytes/bytes.ts";
 import { noLease, type Revision } from "../../types.ts";
 import type { KeyTree } from "../key-index/key-tree.ts";
 import { encodeEvent, encodeKeyValue, putEventOf } from "../key-value.ts";

@@ -3,7 +3,7 @@
  * ordered by start and end, in which each node has its subtree's greatest end. Watchers of equal
  * ranges share a node, so ten thousand watchers of one prefix cost one look-up.
  */
-import { TextMap } from "../../../lib/text-map.ts";
+import { TextMap } from "../../../lib/collections/text-map.ts";
 import type { KeyRange } from "../key-index/key-tree.ts";
 
 interface RangeNode<W> {

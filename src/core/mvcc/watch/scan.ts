@@ -3,7 +3,7 @@
  * a scan walks all changed keys of the range, keeps the oldest events, and sorts them. The next scan
  * finds the rest (src/core/mvcc/DESIGN.md#catching-up).
  */
-import { SortedRuns } from "../../../lib/sorted-runs.ts";
+import { SortedRuns } from "../../../lib/collections/sorted-runs.ts";
 import type { KeyTree, VisitedKey } from "../key-index/key-tree.ts";
 import type { RecordId } from "../key-index/revision-table.ts";
 

@@ -4,7 +4,7 @@
  * unsynced and catches up from the history later.
  */
 
-import { toLatin1 } from "../../../lib/bytes.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
 import {
   type WatchCreateRequest,
   WatchFilter,

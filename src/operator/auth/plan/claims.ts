@@ -1,5 +1,5 @@
 /** Decides which resource manages each name in the cluster. */
-import { quoted } from "../../../lib/quoted.ts";
+import { quoted } from "../../../lib/text/quoted.ts";
 import {
   type EtcdRole,
   type EtcdUser,

@@ -1,5 +1,5 @@
 /** Merges the certificate names that members report, and decides whether any would be locked out. */
-import { quoted } from "../../../lib/quoted.ts";
+import { quoted } from "../../../lib/text/quoted.ts";
 import type { StoredAuth } from "../../etcd/index.ts";
 import { timeText } from "../../runtime/index.ts";
 import type { AuthProblem, AuthStatus, SeenClient } from "../../types/index.ts";

@@ -1,8 +1,8 @@
 /** Plans the operator's own users, and switches authentication on or off. */
 
 import { isDeepStrictEqual } from "node:util";
-import { passwordBytesMax } from "../../../lib/password-limit.ts";
-import { quoted } from "../../../lib/quoted.ts";
+import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
+import { quoted } from "../../../lib/text/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
 import { type AuthProblem, conditionOf } from "../../types/index.ts";

@@ -1,8 +1,8 @@
 /** Plans the permissions of one role. */
 
 import { keyRange } from "../../../client/index.ts";
-import { toLatin1 } from "../../../lib/bytes.ts";
-import { quoted } from "../../../lib/quoted.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
+import { quoted } from "../../../lib/text/quoted.ts";
 import type { AuthChange, Grant, StoredAuth } from "../../etcd/index.ts";
 import { type EtcdRole, type KeyPermission, nameInCluster } from "../../types/index.ts";
 import { type AuthTask, stalled } from "./types.ts";

@@ -2,8 +2,8 @@
 
 import { createHmac } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { parsePeriod } from "../../../lib/duration.ts";
-import { passwordBytesMax } from "../../../lib/password-limit.ts";
+import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
+import { parsePeriod } from "../../../lib/text/duration.ts";
 import { isIssuedBy, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
 import {
   authoritySecretName,

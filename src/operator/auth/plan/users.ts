@@ -1,5 +1,5 @@
 /** Plans one user in the cluster: its existence, its password and its roles. */
-import { quoted } from "../../../lib/quoted.ts";
+import { quoted } from "../../../lib/text/quoted.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
 import {
   authenticationOf,

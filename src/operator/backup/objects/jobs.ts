@@ -1,5 +1,5 @@
 /** Builds the Jobs that save and delete backups. Pure. See src/operator/backup/DESIGN.md#jobs. */
-import { inHours } from "../../../lib/duration.ts";
+import { inHours } from "../../../lib/text/duration.ts";
 import {
   type BackupPodOrder,
   backupPod,

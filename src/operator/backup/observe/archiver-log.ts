@@ -1,6 +1,6 @@
 /** Finds the archiver's status in its log. Pure. */
 import { type ArchiverStatus, archiverStatusMessage, type Gap } from "../../../backup/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
+import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { inResourceTerms } from "../../types/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

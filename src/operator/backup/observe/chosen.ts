@@ -1,6 +1,6 @@
 /** Lists the backups that running restores use. They must not be deleted. */
 import { parseArtifactKey } from "../../../backup/index.ts";
-import { parseDuration } from "../../../lib/duration.ts";
+import { parseDuration } from "../../../lib/text/duration.ts";
 import { storageKey, storageUri } from "../../cluster/objects/index.ts";
 import type { KubeReader } from "../../runtime/index.ts";
 import {

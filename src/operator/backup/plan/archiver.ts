@@ -1,6 +1,6 @@
 /** Plans the Deployment of spec.continuous, and condition Archiving. Pure. See ../DESIGN.md#archiver. */
 import { neededRelease } from "../../../backup/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
+import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
   type ArchiveStatus,

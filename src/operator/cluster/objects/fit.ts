@@ -4,7 +4,7 @@
  */
 
 import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";
-import { binarySize } from "../../../lib/sizes.ts";
+import { binarySize } from "../../../lib/text/sizes.ts";
 import type { EtcdCluster } from "../../types/index.ts";
 import {
   fittingQuotaBytes,

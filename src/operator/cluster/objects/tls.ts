@@ -1,7 +1,7 @@
 /** Defines a cluster's TLS Secrets, the names in its certificates, and its TLS mounts and flags. */
 
 import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";
-import { inHours } from "../../../lib/duration.ts";
+import { inHours } from "../../../lib/text/duration.ts";
 import {
   controllerRef,
   type EtcdCluster,

@@ -1,7 +1,7 @@
 /** Reads what handovers and demotions need. See src/operator/cluster/DESIGN.md#handovers. */
 
 import { type HandoverStatus, handoverStatusMessage } from "../../../backup/index.ts";
-import { jsonFields } from "../../../lib/json-fields.ts";
+import { jsonFields } from "../../../lib/text/json-fields.ts";
 import type { HandoverRecord } from "../../etcd/index.ts";
 import { isNotFound, orUndefined } from "../../runtime/index.ts";
 import {

@@ -1,5 +1,5 @@
 /** Reads a cluster's TLS Secrets and cert-manager Certificates, each by name. */
-import { secretText } from "../../../lib/pem.ts";
+import { secretText } from "../../../lib/secrets/pem.ts";
 import {
   type CertificateFacts,
   isIssuedBy,

@@ -1,5 +1,5 @@
 /** Decides from an observation which members are permanently lost, and why. */
-import { parseDuration } from "../../../lib/duration.ts";
+import { parseDuration } from "../../../lib/text/duration.ts";
 import type { EtcdCluster, Replacing } from "../../types/index.ts";
 import { causeSick, causeStorage } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";

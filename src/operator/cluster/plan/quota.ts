@@ -1,7 +1,7 @@
 /** Reports how much of the quota the data takes, and what to do before and after it is full. */
 
 import { fillsQuota } from "../../../backup/index.ts";
-import { binarySize } from "../../../lib/sizes.ts";
+import { binarySize } from "../../../lib/text/sizes.ts";
 import type { EtcdCluster, Problem, QuotaStatus } from "../../types/index.ts";
 import { compactsForQuota, quotaBytes, serverQuotaBytes } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";

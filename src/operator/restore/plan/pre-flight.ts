@@ -1,7 +1,7 @@
 /** Decides whether a restore may run, and from which backup. Pure. */
 
 import { isDeepStrictEqual } from "node:util";
-import { jsonFields } from "../../../lib/json-fields.ts";
+import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { canonical } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import {

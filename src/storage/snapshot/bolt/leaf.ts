@@ -1,6 +1,6 @@
 // Decodes and validates the leaf pages of a bbolt file.
 
-import { toLatin1 } from "../../../lib/bytes.ts";
+import { toLatin1 } from "../../../lib/bytes/bytes.ts";
 import type { Row } from "../../../ports/index.ts";
 import { SnapshotError } from "../types.ts";
 import { bucketFlag, elementBytes, pageHeaderBytes, readPageHeader } from "./format.ts";

@@ -1,7 +1,7 @@
 // Reads the children of a branch ahead of their use. In an old etcd they lie all over the file.
 
-import { BufferPool } from "../../../lib/buffer-pool.ts";
-import { asBuffer } from "../../../lib/bytes.ts";
+import { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
+import { asBuffer } from "../../../lib/bytes/bytes.ts";
 import { awaitedLater, type File } from "../../../ports/index.ts";
 
 /** Reading across a gap of this size costs less than a second read. */

@@ -1,7 +1,7 @@
 // Reads and validates bbolt files.
 
-import { isAgeFile } from "../../../lib/age-file.ts";
-import { asBuffer, toLatin1 } from "../../../lib/bytes.ts";
+import { asBuffer, toLatin1 } from "../../../lib/bytes/bytes.ts";
+import { isAgeFile } from "../../../lib/secrets/age-file.ts";
 import type { Disk, File, Row } from "../../../ports/index.ts";
 import { SnapshotError } from "../types.ts";
 import {

@@ -1,7 +1,7 @@
 // Writes a bbolt file as a stream, in bounded memory.
 
 import { assert } from "../../../lib/assert.ts";
-import type { BufferPool } from "../../../lib/buffer-pool.ts";
+import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import type { Row } from "../../../ports/index.ts";
 import {
   bucketFlag,

@@ -1,6 +1,6 @@
 /** Quotas in the plainest way: it sums up all keys before and after a write. Also draws rules and writes. */
 import type { KvStore, QuotaRule } from "../../../../src/core/mvcc/index.ts";
-import { fromLatin1, toLatin1 } from "../../../../src/lib/bytes.ts";
+import { fromLatin1, toLatin1 } from "../../../../src/lib/bytes/bytes.ts";
 import { quotapb, rpcpb } from "../../../../src/proto/index.ts";
 import type { SimRandom } from "../../../sim/random.ts";
 

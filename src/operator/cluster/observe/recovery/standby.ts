@@ -1,7 +1,7 @@
 /** Reads the pod of a standby's seed Job. See src/operator/cluster/DESIGN.md#the-standby. */
 
 import { standbyStatusMessage } from "../../../../backup/index.ts";
-import { jsonFields } from "../../../../lib/json-fields.ts";
+import { jsonFields } from "../../../../lib/text/json-fields.ts";
 import {
   type ClusterStandby,
   inResourceTerms,

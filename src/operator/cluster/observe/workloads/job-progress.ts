@@ -1,6 +1,6 @@
 /** Reads a running Job's progress from its log. */
 import { loggedProgress } from "../../../../backup/index.ts";
-import { jsonFields } from "../../../../lib/json-fields.ts";
+import { jsonFields } from "../../../../lib/text/json-fields.ts";
 import type { KubeApi } from "../../../runtime/index.ts";
 import { measuredProgress, type Pod, type WorkProgress } from "../../../types/index.ts";
 import { containerName, ownContainer } from "../../objects/index.ts";

@@ -1,6 +1,6 @@
 /** Starts status.transition, records its phases, and checks its seed. */
 import { type JobReport, neededRelease } from "../../../../backup/index.ts";
-import { binarySize } from "../../../../lib/sizes.ts";
+import { binarySize } from "../../../../lib/text/sizes.ts";
 import {
   enterPhase,
   hasReason,

@@ -3,7 +3,7 @@
  * before clients reach it. See src/operator/cluster/DESIGN.md#access-after-a-restore.
  */
 
-import { quoted } from "../../../../lib/quoted.ts";
+import { quoted } from "../../../../lib/text/quoted.ts";
 import type { Problem, Transition } from "../../../types/index.ts";
 import { serverImage } from "../../objects/index.ts";
 import { wantedAccess } from "../../observe/recovery/wanted-access.ts";

@@ -3,7 +3,7 @@
  * and the quota. See src/operator/cluster/DESIGN.md#growth.
  */
 
-import { binarySize } from "../../../../lib/sizes.ts";
+import { binarySize } from "../../../../lib/text/sizes.ts";
 import { hasFormed, hasReason } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,

@@ -2,7 +2,7 @@
  * Plans the issuing and rotation of CAs and certificates. See
  * src/operator/cluster/DESIGN.md#certificates.
  */
-import { parsePeriod } from "../../../../lib/duration.ts";
+import { parsePeriod } from "../../../../lib/text/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";
 import { isMixed, issuerRefusal, type Problem, type TlsSource } from "../../../types/index.ts";
 import {

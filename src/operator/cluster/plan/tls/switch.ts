@@ -3,7 +3,7 @@
  * rolling change restarts the members. See src/operator/cluster/DESIGN.md#switching-tls.
  */
 
-import { parsePeriod } from "../../../../lib/duration.ts";
+import { parsePeriod } from "../../../../lib/text/duration.ts";
 import {
   hasFormed,
   type TlsPortStatus,

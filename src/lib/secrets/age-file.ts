@@ -1,6 +1,6 @@
 // Recognises the files and the public keys of age.
 
-import { readAnyText } from "./text.ts";
+import { readAnyText } from "../text/text.ts";
 
 const magic = Buffer.from("age-encryption.org/v1\n");
 /** age allows this much white space before the armor. */

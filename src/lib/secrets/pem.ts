@@ -1,5 +1,5 @@
 /** Finds certificates and keys in PEM files (RFC 7468). */
-import { encodingOf, readAnyText, readKeyText } from "./text.ts";
+import { encodingOf, readAnyText, readKeyText } from "../text/text.ts";
 
 /**
  * Accepts every encoding that readKeyText does. Text outside the PEM blocks may be in any encoding.

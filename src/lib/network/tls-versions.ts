@@ -1,5 +1,5 @@
 /** Reads --tls-min-version and --tls-max-version, for a member and for the gRPC proxy. */
-import { goQuote } from "./go-quote.ts";
+import { goQuote } from "../text/go-quote.ts";
 
 interface VersionFlags {
   readonly minVersion: string;

@@ -1,6 +1,6 @@
 // Quotes bytes as a Go string literal, like %q.
 
-import { bytesOfText, utf8Length } from "./byte-text.ts";
+import { bytesOfText, utf8Length } from "../bytes/byte-text.ts";
 
 const named: Readonly<Record<number, string>> = {
   7: "\\a",

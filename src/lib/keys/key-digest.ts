@@ -2,7 +2,7 @@
  * A checksum of all keys at one revision, read in pages. It stands in for HashKV where etcd takes part:
  * an etcd member applies no write during that call, which reads its whole file.
  */
-import { afterPrefix, fromLatin1, toLatin1 } from "./bytes.ts";
+import { afterPrefix, fromLatin1, toLatin1 } from "../bytes/bytes.ts";
 import { isV2Key, v2Prefix } from "./reserved-keys.ts";
 
 interface DigestedKey {

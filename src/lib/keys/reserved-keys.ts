@@ -1,6 +1,6 @@
 // The keys that hold Quoin's v2 tree and the caps of users. v3 clients cannot reach them, but etcd shows them as ordinary keys.
 
-import { compareBytes, fromLatin1 } from "./bytes.ts";
+import { compareBytes, fromLatin1 } from "../bytes/bytes.ts";
 
 export const v2Prefix: Uint8Array = fromLatin1("\xff".repeat(16));
 
