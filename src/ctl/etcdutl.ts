@@ -11,10 +11,10 @@ import {
   processOutput,
   runProgram,
 } from "../cli/index.ts";
-import type { DataDirWork } from "./commands/data-dir.ts";
-import type { HashWork } from "./commands/hashkv.ts";
-import { type NewMember, newMember, newMemberFlags } from "./commands/new-member.ts";
-import type { SnapshotFileWork } from "./commands/snapshot-file.ts";
+import type { DataDirWork } from "./commands/offline/data-dir.ts";
+import type { HashWork } from "./commands/offline/hashkv.ts";
+import { type NewMember, newMember, newMemberFlags } from "./commands/offline/new-member.ts";
+import type { SnapshotFileWork } from "./commands/offline/snapshot-file.ts";
 
 /**
  * Implemented in src/assembly, because this folder may not import the server. Each method rejects with
@@ -59,7 +59,7 @@ const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
   {
     name: "check-conversion",
     short: "Tells whether etcd's data directory would convert to Quoin's; changes nothing",
-    load: async () => (await import("./commands/data-dir.ts")).checkConversionCommand(load),
+    load: async () => (await import("./commands/offline/data-dir.ts")).checkConversionCommand(load),
   },
   {
     name: "completion",
@@ -69,17 +69,17 @@ const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
   {
     name: "defrag",
     short: "Reclaims a stopped member's unused disk space",
-    load: async () => (await import("./commands/defrag-data-dir.ts")).defragCommand(load),
+    load: async () => (await import("./commands/offline/defrag-data-dir.ts")).defragCommand(load),
   },
   {
     name: "force-new",
     short: "Turns a data directory into a new one-member cluster, keeping its whole log",
-    load: async () => (await import("./commands/data-dir.ts")).forceNewCommand(load),
+    load: async () => (await import("./commands/offline/data-dir.ts")).forceNewCommand(load),
   },
   {
     name: "hashkv",
     short: "Prints the hash of a snapshot file's keys and their history",
-    load: async () => (await import("./commands/hashkv.ts")).hashKvCommand(load),
+    load: async () => (await import("./commands/offline/hashkv.ts")).hashKvCommand(load),
   },
   {
     name: "help",
@@ -94,30 +94,30 @@ const commands = (load: LoadUtilWork): readonly CommandEntry[] => [
   {
     name: "inspect",
     short: "Shows a data directory's member and last log entry; changes nothing",
-    load: async () => (await import("./commands/data-dir.ts")).inspectCommand(load),
+    load: async () => (await import("./commands/offline/data-dir.ts")).inspectCommand(load),
   },
   {
     name: "migrate",
     short: "Checks whether a data directory has a given storage version",
-    load: async () => (await import("./commands/migrate.ts")).migrateCommand(load),
+    load: async () => (await import("./commands/offline/migrate.ts")).migrateCommand(load),
   },
   {
     name: "snapshot",
     short: "Inspects and restores snapshot files",
     load: async () => ({
       use: "snapshot <subcommand>",
-      commands: (await import("./commands/snapshot-file.ts")).snapshotFileCommands(load),
+      commands: (await import("./commands/offline/snapshot-file.ts")).snapshotFileCommands(load),
     }),
   },
   {
     name: "v2-copy",
     short: "Copies the v2 keys of a running cluster to another, with their TTLs",
-    load: async () => (await import("./commands/v2-copy.ts")).v2Copy,
+    load: async () => (await import("./commands/v2-data/v2-copy.ts")).v2Copy,
   },
   {
     name: "v2-to-v3",
     short: "Copies the v2 keys of a running cluster to v3 keys under a prefix",
-    load: async () => (await import("./commands/v2-to-v3.ts")).v2ToV3,
+    load: async () => (await import("./commands/v2-data/v2-to-v3.ts")).v2ToV3,
   },
   {
     name: "version",

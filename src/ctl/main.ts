@@ -10,7 +10,7 @@ import {
   processOutput,
   runProgram,
 } from "../cli/index.ts";
-import type { LoadWork } from "./commands/snapshot-file.ts";
+import type { LoadWork } from "./commands/offline/snapshot-file.ts";
 import { globalFlags, prepareConnection, refusedApi } from "./global-flags.ts";
 
 /** Makes the entries of one group of etcdctl's help. */
@@ -36,92 +36,92 @@ const commands = (load: LoadWork): readonly CommandEntry[] => [
   keyValue(
     "compaction",
     "Discards the history of keys before a revision",
-    async () => (await import("./commands/compaction.ts")).compaction,
+    async () => (await import("./commands/keys/compaction.ts")).compaction,
   ),
   keyValue(
     "del",
     "Deletes a key or a range of keys [key, range_end)",
-    async () => (await import("./commands/del.ts")).del,
+    async () => (await import("./commands/keys/del.ts")).del,
   ),
   keyValue(
     "get",
     "Shows a key or a range of keys",
-    async () => (await import("./commands/get.ts")).get,
+    async () => (await import("./commands/keys/get.ts")).get,
   ),
   keyValue(
     "lease",
     "Manages leases, which delete their keys when they expire",
-    async () => (await import("./commands/lease.ts")).lease,
+    async () => (await import("./commands/keys/lease.ts")).lease,
   ),
-  keyValue("put", "Writes a key", async () => (await import("./commands/put.ts")).put),
+  keyValue("put", "Writes a key", async () => (await import("./commands/keys/put.ts")).put),
   keyValue(
     "txn",
     "Runs a transaction read from stdin",
-    async () => (await import("./commands/txn.ts")).txn,
+    async () => (await import("./commands/keys/txn.ts")).txn,
   ),
   keyValue(
     "watch",
     "Shows changes of keys as they happen",
-    async () => (await import("./commands/watch.ts")).watch,
+    async () => (await import("./commands/keys/watch.ts")).watch,
   ),
   maintenance(
     "alarm",
     "Lists and disarms alarms",
-    async () => (await import("./commands/alarm.ts")).alarm,
+    async () => (await import("./commands/cluster/alarm.ts")).alarm,
   ),
   maintenance(
     "defrag",
     "Reclaims a member's unused disk space",
-    async () => (await import("./commands/defrag.ts")).defrag,
+    async () => (await import("./commands/cluster/defrag.ts")).defrag,
   ),
   maintenance(
     "downgrade",
     "Manages a downgrade to an older release",
-    async () => (await import("./commands/downgrade.ts")).downgrade,
+    async () => (await import("./commands/cluster/downgrade.ts")).downgrade,
   ),
   maintenance(
     "endpoint",
     "Shows the health, status or hash of each endpoint",
-    async () => (await import("./commands/endpoint.ts")).endpoint,
+    async () => (await import("./commands/cluster/endpoint.ts")).endpoint,
   ),
   maintenance(
     "member",
     "Lists and changes the cluster's members",
-    async () => (await import("./commands/member.ts")).member,
+    async () => (await import("./commands/cluster/member.ts")).member,
   ),
   maintenance(
     "move-leader",
     "Makes another member the leader",
-    async () => (await import("./commands/move-leader.ts")).moveLeader,
+    async () => (await import("./commands/cluster/move-leader.ts")).moveLeader,
   ),
   maintenance("snapshot", "Saves a snapshot of a member's data", async () =>
-    (await import("./commands/snapshot.ts")).snapshot(load),
+    (await import("./commands/cluster/snapshot.ts")).snapshot(load),
   ),
   concurrency(
     "elect",
     "Campaigns in an election, or shows its leader",
-    async () => (await import("./commands/elect.ts")).elect,
+    async () => (await import("./commands/keys/elect.ts")).elect,
   ),
-  concurrency("lock", "Holds a lock", async () => (await import("./commands/lock.ts")).lock),
+  concurrency("lock", "Holds a lock", async () => (await import("./commands/keys/lock.ts")).lock),
   authentication(
     "auth",
     "Enables or disables authentication, or shows its status",
-    async () => (await import("./commands/auth.ts")).auth,
+    async () => (await import("./commands/auth/auth.ts")).auth,
   ),
   authentication(
     "role",
     "Manages roles and their permissions",
-    async () => (await import("./commands/role.ts")).role,
+    async () => (await import("./commands/auth/role.ts")).role,
   ),
   authentication(
     "user",
     "Manages users, their passwords and their roles",
-    async () => (await import("./commands/user.ts")).user,
+    async () => (await import("./commands/auth/user.ts")).user,
   ),
   utility(
     "check",
     "Measures a cluster's write performance or memory use",
-    async () => (await import("./commands/check.ts")).check,
+    async () => (await import("./commands/cluster/check.ts")).check,
   ),
   offline(
     utility("completion", "Prints a script that completes command lines in a shell", async () =>
@@ -132,7 +132,7 @@ const commands = (load: LoadWork): readonly CommandEntry[] => [
   utility(
     "make-mirror",
     "Copies keys to another cluster, and their changes as they happen",
-    async () => (await import("./commands/make-mirror.ts")).makeMirror,
+    async () => (await import("./commands/keys/make-mirror.ts")).makeMirror,
   ),
   offline(
     utility("options", "Lists the flags that every command takes", async () => optionsCommand),
