@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Program, quoin, toolFolder, unpack } from "../rigs/members/member.ts";
-import { QuotasClient } from "../src/client/quotas/index.ts";
+import { QuotasClient } from "../src/client/tenants/index.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type Row, rows } from "./matrix.ts";

@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { Page } from "../rigs/manual-page.ts";
 import { releaseBeforeQuotas } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
-import { QuotasClient } from "../src/client/quotas/index.ts";
+import { QuotasClient } from "../src/client/tenants/index.ts";
 import { issueLeaf } from "../src/pki/index.ts";
 import { authpb } from "../src/proto/index.ts";
 import {

@@ -12,8 +12,8 @@ import {
   startLoad,
 } from "../../rigs/load.ts";
 import type { Member } from "../../rigs/members/member.ts";
-import { ClientsClient } from "../../src/client/clients/index.ts";
 import { Client } from "../../src/client/index.ts";
+import { ClientsClient } from "../../src/client/noisy-clients/index.ts";
 import { periodMs } from "../../src/core/usage/index.ts";
 import { ratesOf, type TopQuery } from "../../src/top/rates.ts";
 import { leaderOf } from "../cluster.ts";

@@ -43,12 +43,16 @@ export async function runJob(
       return standby(options, job, await localMachine(job));
     }
     case "hand-over":
-      return (await import("./handover/hand-over.ts")).handOver(options, job);
+      return (await import("./switchover/hand-over.ts")).handOver(options, job);
     case "reopen":
-      return (await import("./handover/reopen.ts")).reopen(options, job);
+      return (await import("./switchover/reopen.ts")).reopen(options, job);
     case "newest":
       if (options.pair !== undefined)
-        return (await import("./handover/pair.ts")).lookUpPair(options.cluster, options.pair, job);
+        return (await import("./switchover/pair.ts")).lookUpPair(
+          options.cluster,
+          options.pair,
+          job,
+        );
       return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;

@@ -19,12 +19,11 @@ export { type DataDirPorts, readDataDir } from "./boot/data-dir.ts";
 export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
-export { CallAccount, type Client } from "./clients/client.ts";
 export { checkConversion } from "./convert/check.ts";
 export { convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
 export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
-export { sickCauses } from "./health/health.ts";
+export { CallAccount, type Client } from "./fair-share/client.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
 export type { HashKvResult, SnapshotSource } from "./kv/reads.ts";
 export { Measures } from "./measures.ts";
@@ -44,7 +43,6 @@ export {
 } from "./options.ts";
 export { memberDir, snapDirOf, walDirOf } from "./paths.ts";
 export { memberRoutes, versionJson } from "./peer-routes.ts";
-export { meteredTenantsMax } from "./quotas/quotas.ts";
 export type { RefusalCause, Refusals } from "./refusals.ts";
 export { Replay } from "./replay/replay.ts";
 export {
@@ -55,5 +53,7 @@ export {
   type ReplayUntil,
 } from "./replay/types.ts";
 export type { Reply } from "./requests.ts";
+export { sickCauses } from "./sick-members/health.ts";
+export { meteredTenantsMax } from "./tenants/quotas.ts";
 export type { AskPeer, Transport, TransportHandler } from "./transport.ts";
 export type { V2WatchRequest } from "./v2/index.ts";

@@ -13,9 +13,9 @@ import { lockCapability } from "./capabilities.ts";
 import { handoverCapability } from "./cluster/handovers.ts";
 import { renewBatch } from "./leases/lease-forwarding.ts";
 import type { Member } from "./member.ts";
-import { quotaCapability } from "./quotas/quotas.ts";
 import type { Reply } from "./requests.ts";
 import { copyCapability } from "./snapshots/copy.ts";
+import { quotaCapability } from "./tenants/quotas.ts";
 import { decodeForwarded, v2Capability } from "./v2/index.ts";
 
 interface Answer {

@@ -1,8 +1,8 @@
 // `quoin cap set`, `list` and `remove`.
 
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
-import { ClientsClient, type usagepb } from "../client/clients/index.ts";
 import { isEtcdError } from "../client/index.ts";
+import { ClientsClient, type usagepb } from "../client/noisy-clients/index.ts";
 import { binarySize } from "../lib/text/sizes.ts";
 import { table } from "../lib/text/table.ts";
 import { jsonLine } from "../undo/print/index.ts";

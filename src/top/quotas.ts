@@ -2,7 +2,7 @@
 
 import { CommandError, exitCode, type Flags, flag, UsageError } from "../cli/index.ts";
 import { RpcError } from "../client/index.ts";
-import { type QuotaListing, QuotasClient, type quotapb } from "../client/quotas/index.ts";
+import { type QuotaListing, QuotasClient, type quotapb } from "../client/tenants/index.ts";
 import { bytesOfText } from "../lib/bytes/byte-text.ts";
 import { equalBytes, fromLatin1, toLatin1 } from "../lib/bytes/bytes.ts";
 import { quotaPrefixProblem } from "../lib/keys/quota-prefix.ts";

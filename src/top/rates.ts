@@ -1,6 +1,6 @@
 // Merges the members' rows into rates per second, by client, connection or prefix.
 
-import type { usagepb } from "../client/clients/index.ts";
+import type { usagepb } from "../client/noisy-clients/index.ts";
 import { add, type Figures, hostOf, loadOf, newRow, type RowName } from "../core/usage/index.ts";
 import { toLatin1 } from "../lib/bytes/bytes.ts";
 import type { MemberUsage } from "./survey.ts";

@@ -1,7 +1,7 @@
 // Finds the members, and asks each of them once what its clients have taken.
 
-import { ClientsClient, shownEndpoint, type usagepb } from "../client/clients/index.ts";
 import { connectionProblem, RpcError, type rpcpb } from "../client/index.ts";
+import { ClientsClient, shownEndpoint, type usagepb } from "../client/noisy-clients/index.ts";
 import { hexId, type MemberId } from "../core/types.ts";
 import { reasonOf, type TopContext } from "./command.ts";
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../rigs/until.ts";
-import { ClientsClient, type usagepb } from "../../src/client/clients/index.ts";
 import { Client } from "../../src/client/index.ts";
+import { ClientsClient, type usagepb } from "../../src/client/noisy-clients/index.ts";
 import { v3electionpb, v3lockpb } from "../../src/proto/index.ts";
 import type { Member } from "../../src/server/index.ts";
 import { memberOptions, startMember, tempDir } from "../server/rig.ts";

@@ -5,9 +5,9 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { SharedStorage, Site, standbySpec } from "./handover/site.ts";
 import { harm } from "./losses.ts";
 import { reconcile, run } from "./story.ts";
+import { SharedStorage, Site, standbySpec } from "./switchover/site.ts";
 import { World } from "./world.ts";
 
 // Lua in JavaScript, since the check is a script that Argo CD runs. It has no types.

@@ -13,7 +13,7 @@ import { commandLineOf } from "../../rigs/proc.ts";
 import { launchers } from "../../rigs/programs.ts";
 import { releaseBeforeFirstState } from "../../rigs/releases.ts";
 import { until } from "../../rigs/until.ts";
-import { assertFull, fill } from "./quotas/rig.ts";
+import { assertFull, fill } from "./tenants/rig.ts";
 
 const realEtcd = etcd();
 const skip = realEtcd === undefined ? "real etcd needs Go to build" : false;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../src/ports/index.ts";
-import { Vitals } from "../../src/server/health/vitals.ts";
+import { Vitals } from "../../src/server/sick-members/vitals.ts";
 
 /** Runs ten seconds in which each sync is seen to take 150 ms, and each tick is `lateMs` late. */
 function after(lateMs: number): Vitals {

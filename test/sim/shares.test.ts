@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdError, rpcpb } from "../../src/proto/index.ts";
-import { workMs } from "../../src/server/clients/work.ts";
+import { workMs } from "../../src/server/fair-share/work.ts";
 import { CallAccount, type Client, type Member } from "../../src/server/index.ts";
 import { Story } from "./l2/story.ts";
 import type { MemberSwarm } from "./l2/swarm.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { usagepb } from "../../src/client/clients/index.ts";
+import { usagepb } from "../../src/client/noisy-clients/index.ts";
 import { ratesOf, type TopQuery } from "../../src/top/rates.ts";
 import type { MemberUsage } from "../../src/top/survey.ts";
 

@@ -28,7 +28,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
   ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
   ["test/process/undo/manual.test.ts", "quick"],
-  ["test/process/{continuous-backup-page,handover/page,quotas/members,sick}.test.ts", "ci"],
+  ["test/process/{continuous-backup-page,switchover/page,tenants/members,sick}.test.ts", "ci"],
   ["test/process/{copied-snapshot,defrag,moved-folders,systemd-page}.test.ts", "ci"],
   ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],

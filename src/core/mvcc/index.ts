@@ -7,8 +7,6 @@ export { CheckpointDecoder, type CheckpointEncoder, checkpointOf } from "./key-i
 export { History } from "./key-index/history.ts";
 export { recordBytes } from "./key-index/revision-table.ts";
 export { decodeKeyValue, encodeKeyValue, type KeyValue } from "./key-value.ts";
-export { type QuotaRule, QuotaRules, type Tenant } from "./quotas/rules.ts";
-export type { TenantSurvey, TenantUsage } from "./quotas/survey.ts";
 export { hasRevisionFilters, isDefaultOrder } from "./requests/range.ts";
 export {
   checkDeleteRange,
@@ -20,6 +18,8 @@ export {
 } from "./requests/request-check.ts";
 export { checkRevision } from "./requests/txn.ts";
 export { KvStore } from "./store.ts";
+export { type QuotaRule, QuotaRules, type Tenant } from "./tenants/rules.ts";
+export type { TenantSurvey, TenantUsage } from "./tenants/survey.ts";
 export type * from "./types.ts";
 export { CompareResult, CompareTarget, SortTarget } from "./types.ts";
 export type { WatchStream } from "./watch/stream.ts";

@@ -7,9 +7,6 @@ import { CompactionPass, removableRows } from "./key-index/compaction.ts";
 import { firstRevision, History } from "./key-index/history.ts";
 import { liveBytesOf } from "./key-index/revision-table.ts";
 import { decodeKeyValue } from "./key-value.ts";
-import { QuotaGuard } from "./quotas/guard.ts";
-import type { QuotaRules } from "./quotas/rules.ts";
-import { type SurveyOptions, survey, type TenantSurvey } from "./quotas/survey.ts";
 import { TurnBudget } from "./requests/in-turns.ts";
 import { executeDelete, executePut } from "./requests/mutate.ts";
 import { executeRange } from "./requests/range.ts";
@@ -24,6 +21,9 @@ import {
   visitsOfDelete,
   visitsOfTxn,
 } from "./requests/txn-in-turns.ts";
+import { QuotaGuard } from "./tenants/guard.ts";
+import type { QuotaRules } from "./tenants/rules.ts";
+import { type SurveyOptions, survey, type TenantSurvey } from "./tenants/survey.ts";
 import type * as api from "./types.ts";
 import { WatchHub } from "./watch/hub.ts";
 

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
 import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";
 import { type Client, isEtcdError, type RpcError } from "../../client/index.ts";
-import { QuotasClient } from "../../client/quotas/index.ts";
+import { QuotasClient } from "../../client/tenants/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Clock } from "../../ports/index.ts";

@@ -11,7 +11,7 @@ import {
   type Job,
 } from "../../../src/operator/types/index.ts";
 import { failure, schedule } from "../backup-records.ts";
-import { SharedStorage, Site } from "../handover/site.ts";
+import { SharedStorage, Site } from "../switchover/site.ts";
 import { type Archived, type Bucket, type Data, done, otherThan, type Side } from "./bucket.ts";
 
 const bump = 1_000_000_000;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { consentFor, type EtcdClusterSpec } from "../../../src/operator/types/index.ts";
-import { standbySpec } from "../handover/site.ts";
+import { standbySpec } from "../switchover/site.ts";
 import { otherThan, type Side, sides } from "./bucket.ts";
 import { manifest, Pair } from "./pair.ts";
 import { playSeed } from "./sweep.ts";

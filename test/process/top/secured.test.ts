@@ -12,8 +12,8 @@ import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
-import { ClientsClient } from "../../../src/client/clients/index.ts";
 import { Client, isEtcdError, PermissionType } from "../../../src/client/index.ts";
+import { ClientsClient } from "../../../src/client/noisy-clients/index.ts";
 import { peerServiceName } from "../../../src/operator/cluster/objects/index.ts";
 import { patience, runKubectl, runQuoin, topOf, wholeSpan } from "./rig.ts";
 

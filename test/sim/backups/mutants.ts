@@ -188,7 +188,7 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "reopening-never-bumps",
     breaks: "a source that had closed reopens with a bump",
-    file: "backup/handover/reopen.ts",
+    file: "backup/switchover/reopen.ts",
     find: "const bump = await bumpOf(o, voiding, state, job);",
     put: "const bump = 0;",
     diesOf: /without a bump/,
@@ -215,7 +215,7 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "source-comes-back",
     breaks: "a side of a pair that has handed over does not serve",
-    file: "backup/handover/turns.ts",
+    file: "backup/switchover/turns.ts",
     find: "revision <= (note.revision ?? 0)",
     put: "revision < (note.revision ?? 0)",
     diesOf: /one side writes/,

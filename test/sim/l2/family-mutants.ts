@@ -341,7 +341,7 @@ export const familyMutants: readonly ServerMutant[] = [
     name: "hung-leader-stays",
     seed: "sick/mutant/2",
     breaks: "a leader whose disk hangs transfers its leadership",
-    file: "server/health/health.ts",
+    file: "server/sick-members/health.ts",
     find: "cause !== undefined && this.#deps.node.isLeader",
     put: "false",
     diesOf: /no step aside of a hung member/,

@@ -2,7 +2,7 @@
 import { headKey, raiseV2Index } from "../../../src/core/v2store/index.ts";
 import { fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { quoinpb, rpcpb } from "../../../src/proto/index.ts";
-import { type Lengths, QuotaModel } from "../../core/mvcc/quotas/model.ts";
+import { type Lengths, QuotaModel } from "../../core/mvcc/tenants/model.ts";
 import type { AuthModel } from "./auth-model.ts";
 
 /** Keys and values are latin1 strings. */

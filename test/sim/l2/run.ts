@@ -19,7 +19,6 @@ import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { countCrossings } from "./old-age.ts";
 import { pauseWhenOutrun } from "./outrun.ts";
-import { startTenants } from "./quotas/tenants.ts";
 import { crashBeforeCut, missNewPassword } from "./scenes.ts";
 import { hangForGood } from "./sick-disks.ts";
 import {
@@ -29,6 +28,7 @@ import {
   namedSwarm,
   sourceOf,
 } from "./swarm.ts";
+import { startTenants } from "./tenants/tenants.ts";
 import { Threads } from "./threads.ts";
 import { TokenClients } from "./token-clients.ts";
 import { V2Clients } from "./v2-clients.ts";

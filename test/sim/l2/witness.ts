@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import type { Age } from "../../../rigs/members/old-age.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { StateMachine } from "../../../src/server/apply/state-machine.ts";
-import { describeTenants } from "../../core/mvcc/quotas/model.ts";
+import { describeTenants } from "../../core/mvcc/tenants/model.ts";
 import { Violation, type World } from "../world.ts";
 import { describeAuth } from "./auth-model.ts";
 import { type ApplyOutcome, allKeys, differs, mismatch } from "./compare.ts";

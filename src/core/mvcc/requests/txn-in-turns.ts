@@ -2,7 +2,7 @@
 
 import type { KeyRange, KeyTree } from "../key-index/key-tree.ts";
 import { keyRangeOf } from "../key-index/key-tree.ts";
-import type { QuotaGuard } from "../quotas/guard.ts";
+import type { QuotaGuard } from "../tenants/guard.ts";
 import type {
   Compare,
   DeleteRangeRequest,

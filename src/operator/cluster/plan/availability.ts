@@ -2,9 +2,9 @@
 
 import { conditionOf, isMixed, type Problem, type Reason } from "../../types/index.ts";
 import { type Facts, isBriefSilence } from "./facts.ts";
-import { closedOutage } from "./handover/report.ts";
 import { hibernationOutage } from "./members/hibernation.ts";
 import { standbyStatus } from "./recovery/standby.ts";
+import { closedOutage } from "./switchover/report.ts";
 import { lacksCertificate } from "./tls/certificates.ts";
 
 export function availability(

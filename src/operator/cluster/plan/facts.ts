@@ -17,9 +17,9 @@ import type {
   ObservedVolume,
   OldMember,
 } from "../observe/types.ts";
-import { withPairSteps } from "./handover/pair-steps.ts";
 import { volumeLoss } from "./loss.ts";
 import { restartsForSize } from "./sizes/restarts.ts";
+import { withPairSteps } from "./switchover/pair-steps.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
 export interface Facts {

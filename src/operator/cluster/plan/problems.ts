@@ -25,11 +25,6 @@ import {
   silence,
   staysDown,
 } from "./facts.ts";
-import { superseded } from "./handover/demotion.ts";
-import { nobodyServes } from "./handover/nobody-serves.ts";
-import { pairProblem } from "./handover/pair.ts";
-import { handoverProblem } from "./handover/report.ts";
-import { stepFieldProblem } from "./handover/step-fields.ts";
 import { behindProblem } from "./members/behind.ts";
 import { sizeProblem, votersOnOtherStorage } from "./members/other-storage.ts";
 import { lossProblem } from "./members/replace.ts";
@@ -45,6 +40,11 @@ import { serviceProblem } from "./services.ts";
 import { memoryProblem } from "./sizes/memory.ts";
 import { quotasProblem } from "./sizes/prefix-quotas.ts";
 import { fullVolumes, growthRefusal, spaceProblem, stuckGrowth } from "./storage.ts";
+import { superseded } from "./switchover/demotion.ts";
+import { nobodyServes } from "./switchover/nobody-serves.ts";
+import { pairProblem } from "./switchover/pair.ts";
+import { handoverProblem } from "./switchover/report.ts";
+import { stepFieldProblem } from "./switchover/step-fields.ts";
 import { certificateProblem } from "./tls/certificates.ts";
 import type { Diagnosis, Plan, Stop } from "./types.ts";
 import { heldTemplate } from "./update/rollout.ts";

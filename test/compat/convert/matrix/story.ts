@@ -10,7 +10,7 @@ import { enableAuth, password } from "../../../../rigs/load.ts";
 import { etcd, Member, type Program, quoin } from "../../../../rigs/members/member.ts";
 import { restoreMember, saveSnapshot } from "../../../../rigs/members/snapshots.ts";
 import { until } from "../../../../rigs/until.ts";
-import { QuotasClient } from "../../../../src/client/quotas/index.ts";
+import { QuotasClient } from "../../../../src/client/tenants/index.ts";
 import { addLearner, assertOneCluster, promote, swap } from "../cluster.ts";
 import { asRoot, fill, needsEtcd, started } from "../rig.ts";
 import { type Case, type Release, restorersOf, titleOf } from "./cases.ts";

@@ -27,7 +27,7 @@ import {
 } from "../../objects/index.ts";
 import { lastMessage } from "../degraded.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
-import { markUsed } from "../handover/close.ts";
+import { markUsed } from "../switchover/close.ts";
 import type { Plan } from "../types.ts";
 import { lookUp, type NoBackup } from "./look-up.ts";
 import {

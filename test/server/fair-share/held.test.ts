@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Held, isFullFor } from "../../../src/server/clients/held.ts";
+import { Held, isFullFor } from "../../../src/server/fair-share/held.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const limit = { count: 2000, bytes: 128 << 20 };

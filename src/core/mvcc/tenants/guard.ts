@@ -1,4 +1,4 @@
-/** Decides whether a write fits the quotas of its tenants (src/server/quotas/DESIGN.md#deciding). */
+/** Decides whether a write fits the quotas of its tenants (src/server/tenants/DESIGN.md#deciding). */
 import { equalBytes } from "../../../lib/bytes/bytes.ts";
 import type { Amount, KeyTree } from "../key-index/key-tree.ts";
 import type { TxnPlan } from "../requests/txn.ts";

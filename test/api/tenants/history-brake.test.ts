@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../rigs/until.ts";
 import { Client, isEtcdError } from "../../../src/client/index.ts";
-import { QuotasClient } from "../../../src/client/quotas/index.ts";
+import { QuotasClient } from "../../../src/client/tenants/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
 import type { MemberOptions } from "../../../src/server/index.ts";

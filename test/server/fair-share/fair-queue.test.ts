@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type FairJob, FairQueue, Flow, Group } from "../../../src/server/clients/fair-queue.ts";
+import { type FairJob, FairQueue, Flow, Group } from "../../../src/server/fair-share/fair-queue.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 interface Work extends FairJob {

@@ -1,7 +1,7 @@
 /** With "quotas", rules change while tenants write at their limits. The witness checks each result and the usage. */
 import { toLatin1 } from "../../../../src/lib/bytes/bytes.ts";
 import { type EtcdError, rpcpb } from "../../../../src/proto/index.ts";
-import { drawOps, drawRule } from "../../../core/mvcc/quotas/model.ts";
+import { drawOps, drawRule } from "../../../core/mvcc/tenants/model.ts";
 import type { SimRandom } from "../../random.ts";
 import { callerAt } from "../auth-admin.ts";
 import type { World2 } from "../cluster.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { usagepb } from "../../../src/proto/index.ts";
-import type { Caps } from "../../../src/server/clients/caps.ts";
-import { CallAccount, type Client } from "../../../src/server/clients/client.ts";
-import { Clients } from "../../../src/server/clients/clients.ts";
-import { Gate } from "../../../src/server/clients/gate.ts";
-import { Limiter } from "../../../src/server/clients/limiter.ts";
-import { TurnShare } from "../../../src/server/clients/turn-share.ts";
+import type { Caps } from "../../../src/server/fair-share/caps.ts";
+import { CallAccount, type Client } from "../../../src/server/fair-share/client.ts";
+import { Clients } from "../../../src/server/fair-share/clients.ts";
+import { Gate } from "../../../src/server/fair-share/gate.ts";
+import { Limiter } from "../../../src/server/fair-share/limiter.ts";
+import { TurnShare } from "../../../src/server/fair-share/turn-share.ts";
 import { SimClock } from "../../sim/ports/clock.ts";
 import { Actor, World } from "../../sim/world.ts";
 import { silent } from "../rig.ts";
