@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..");
 
 /** Folders each folder may use. Every folder may use lib and core/types.ts. (docs/ARCHITECTURE.md) */
 const arrows: Record<string, string[]> = {
-  bin: ["assembly", "backup", "cli", "ctl", "operator", "plugin", "top", "undo"],
+  bin: ["assembly", "backup", "cli", "commands", "ctl", "operator", "plugin"],
   assembly: [
     "api",
     "client",
@@ -40,13 +40,13 @@ const arrows: Record<string, string[]> = {
     "ports",
     "proto",
   ],
-  plugin: ["backup", "cli", "client", "operator", "pki", "ports", "top", "undo"],
+  plugin: ["backup", "cli", "client", "commands", "operator", "pki", "ports"],
   proxy: ["api", "cli", "client", "ctl", "dns", "io", "ports", "proto", "rpc", "tls"],
-  top: ["cli", "client", "core/usage", "ports", "undo"],
-  undo: [
+  commands: [
     "backup",
     "cli",
     "client",
+    "core/usage",
     "core/v2store",
     "ctl",
     "io",
@@ -115,7 +115,7 @@ const packages: Record<string, string[]> = {
   "@opentelemetry/sdk-trace": ["api"],
   "@peculiar/asn1-schema": ["pki"],
   "@peculiar/asn1-x509": ["pki"],
-  diff: ["undo"],
+  diff: ["commands"],
   "google-auth-library": ["backup"],
   koffi: ["assembly"],
   "prom-client": ["api", "operator", "proxy"],
@@ -188,7 +188,7 @@ const isEntryPoint = (file: string) => file.endsWith("/index.ts") || folderOf(fi
 const isGenerated = (file: string) => file.startsWith("src/proto/gen/");
 /** A folder's program: bin starts it, and like bin it puts folders together. */
 const isProgram = (file: string) =>
-  /^src\/(backup|ctl|operator|plugin|top|undo)\/main\.ts$/.test(file);
+  /^src\/(backup|ctl|operator|plugin|commands\/[\w-]+)\/main\.ts$/.test(file);
 /** core/raft/types.ts: records alone, which folders below the state machine name. */
 const isRecords = (file: string) => /^src\/core\/\w+\/types\.ts$/.test(file);
 

@@ -14,8 +14,8 @@ import {
 import type { Member } from "../../rigs/members/member.ts";
 import { Client } from "../../src/client/index.ts";
 import { ClientsClient } from "../../src/client/noisy-clients/index.ts";
+import { ratesOf, type TopQuery } from "../../src/commands/top/rates.ts";
 import { periodMs } from "../../src/core/usage/index.ts";
-import { ratesOf, type TopQuery } from "../../src/top/rates.ts";
 import { leaderOf } from "../cluster.ts";
 import { type Outcome, type QuietRequest, quietFiguresOf } from "./figures.ts";
 import { type NoisySetup, type NoisyStage, places } from "./stage.ts";

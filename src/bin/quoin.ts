@@ -28,8 +28,11 @@ const commandIn =
     ...(short && { about: [group, short] }),
   });
 
-const undoCommand = commandIn(() => import("../undo/main.ts"), "Look back");
-const topCommand = commandIn(() => import("../top/main.ts"), "Find and limit noisy clients");
+const lookBackCommand = commandIn(() => import("../commands/look-back/main.ts"), "Look back");
+const limitsCommand = commandIn(
+  () => import("../commands/limits/main.ts"),
+  "Find and limit noisy clients",
+);
 
 const isCompletion = (word = ""): boolean => word.startsWith("__complete");
 
@@ -58,15 +61,15 @@ const programs: Readonly<Record<string, Subprogram>> = {
     load: async () => (await import("../plugin/main.ts")).main,
     about: ["Manage", "Manage clusters on Kubernetes (also: kubectl quoin)"],
   },
-  history: undoCommand("history", "Show the versions of keys"),
-  diff: undoCommand("diff", "Show which keys differ between two states"),
-  undo: undoCommand("undo", "Put keys back as they were, while the cluster runs"),
-  du: undoCommand("du", "Show which prefixes take the space"),
-  export: undoCommand("export", "Write one prefix as an etcd snapshot"),
-  top: topCommand("top", "Show the clients that load the cluster most"),
-  cap: topCommand("cap", "Limit what a user may take from each member"),
-  quota: topCommand("quota", "Limit the bytes and keys under a prefix"),
-  past: undoCommand("past"),
+  history: lookBackCommand("history", "Show the versions of keys"),
+  diff: lookBackCommand("diff", "Show which keys differ between two states"),
+  undo: lookBackCommand("undo", "Put keys back as they were, while the cluster runs"),
+  du: lookBackCommand("du", "Show which prefixes take the space"),
+  export: lookBackCommand("export", "Write one prefix as an etcd snapshot"),
+  top: limitsCommand("top", "Show the clients that load the cluster most"),
+  cap: limitsCommand("cap", "Limit what a user may take from each member"),
+  quota: limitsCommand("quota", "Limit the bytes and keys under a prefix"),
+  past: lookBackCommand("past"),
   "check-peers": { load: async () => (await import("../operator/main.ts")).checkPeers },
 };
 

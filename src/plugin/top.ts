@@ -2,14 +2,14 @@
 
 import { basename } from "node:path";
 import { CommandError, Flags, parseFlags } from "../cli/index.ts";
-import { explainedFailure, type TopCommand } from "../top/index.ts";
+import { explainedFailure, type LimitsCommand } from "../commands/limits/index.ts";
 import { type CommandLine, wordsOf } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { clientThrough, openTunnels } from "./exec.ts";
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function runTopCommand(
-  command: TopCommand,
+  command: LimitsCommand,
   line: CommandLine,
   context: CommandContext,
 ): Promise<number> {

@@ -4,12 +4,12 @@ import {
   capCommands,
   capShort,
   firstQuotaWarning,
+  type LimitsCommand,
   quotaCommands,
   quotaShort,
-  type TopCommand,
   top,
-} from "../../top/index.ts";
-import { undoCommands } from "../../undo/index.ts";
+} from "../../commands/limits/index.ts";
+import { lookBackCommands } from "../../commands/look-back/index.ts";
 import { backup, backupOrList } from "../backups/backup.ts";
 import { restore } from "../backups/restore.ts";
 import type { CommandContext } from "../context.ts";
@@ -195,15 +195,15 @@ const states =
   "A state is a revision, a time (\"2026-12-26 14:05\" in this machine's zone, or 2026-12-26T13:05:00Z), a duration ago (10m, 2d), now, a snapshot file, backup:newest, or backup:NAME with an EtcdBackup's name or a backup's key.";
 
 const pastCommand = (
-  name: keyof typeof undoCommands,
+  name: keyof typeof lookBackCommands,
   help: Pick<PluginCommand, "short" | "about" | "examples">,
 ): PluginCommand => ({
-  use: `${name} CLUSTER ${undoCommands[name].takesFile ? "FILE" : "[KEY]"}`,
+  use: `${name} CLUSTER ${lookBackCommands[name].takesFile ? "FILE" : "[KEY]"}`,
   about: states,
   ...help,
   flags: [
     // With a placeholder, the parser refuses `--prefix --apply`.
-    ...undoCommands[name].flags.map((it) => ({ placeholder: "VALUE", ...it })),
+    ...lookBackCommands[name].flags.map((it) => ({ placeholder: "VALUE", ...it })),
     ...commandFlags.past,
   ],
   run: undo,
@@ -258,7 +258,7 @@ const undoing: readonly PluginCommand[] = [
   }),
 ];
 
-function topCommand(command: TopCommand, parent = ""): PluginCommand {
+function limitsCommand(command: LimitsCommand, parent = ""): PluginCommand {
   const [name, ...wanted] = command.use.split(" ");
   return {
     ...command,
@@ -273,7 +273,7 @@ function topCommand(command: TopCommand, parent = ""): PluginCommand {
 }
 
 const limiting: readonly PluginCommand[] = [
-  topCommand(top),
+  limitsCommand(top),
   {
     use: "cap COMMAND",
     short: capShort,
@@ -282,7 +282,7 @@ const limiting: readonly PluginCommand[] = [
       ["Show the caps", "cap list orders"],
     ],
     flags: [],
-    commands: capCommands.map((it) => topCommand(it, "cap ")),
+    commands: capCommands.map((it) => limitsCommand(it, "cap ")),
   },
   {
     use: "quota COMMAND",
@@ -293,7 +293,7 @@ const limiting: readonly PluginCommand[] = [
       ["Show the quotas and their usage", "quota list orders"],
     ],
     flags: [],
-    commands: quotaCommands.map((it) => topCommand(it, "quota ")),
+    commands: quotaCommands.map((it) => limitsCommand(it, "quota ")),
   },
 ];
 

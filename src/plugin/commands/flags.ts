@@ -1,4 +1,4 @@
-/** The flags of each command of `kubectl quoin`. Those of history, diff, undo and du begin in src/undo. */
+/** The flags of each command of `kubectl quoin`. Those of history, diff, undo and du begin in src/commands. */
 import { flag, type GivenFlags, inSection } from "../../cli/index.ts";
 
 export const globalFlags = [
@@ -176,7 +176,7 @@ export const commandFlags = {
     ]),
     ...access,
   ],
-  /** What history, diff, undo and du have besides their flags in src/undo. */
+  /** What history, diff, undo and du have besides their flags in src/commands. */
   past: [
     output,
     login,
@@ -188,7 +188,7 @@ export const commandFlags = {
       timeout("how long the Job that reads the storage may run"),
     ]),
   ],
-  /** What top and cap have besides their flags in src/top. */
+  /** What top and cap have besides their flags in src/commands. */
   top: [output, login],
   recover: [
     flag("--incident=ID", "consent to the recovery; writes can be lost"),

@@ -1,10 +1,15 @@
-/** Runs `quoin past` in a Job, and reaches it through a port-forward. See src/undo/DESIGN.md#in-kubernetes. */
+/** Runs `quoin past` in a Job, and reaches it through a port-forward. See src/commands/look-back/DESIGN.md#in-kubernetes. */
 
 import { randomBytes } from "node:crypto";
 import { neededRelease } from "../../backup/index.ts";
+import {
+  type AskStorage,
+  askRemotely,
+  hashOfToken,
+  listeningMessage,
+} from "../../commands/look-back/index.ts";
 import { containerName, ownContainer } from "../../operator/cluster/objects/index.ts";
 import type { Job, V1JobSpec } from "../../operator/types/index.ts";
-import { type AskStorage, askRemotely, hashOfToken, listeningMessage } from "../../undo/index.ts";
 import { awaitJob, type JobOrder, podsOfJob, startJob } from "../backups/storage-job.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 

@@ -1,10 +1,10 @@
 /** Finds a cluster's backups and archive, and starts a Job that reads them once a command needs it. */
 
 import { CommandError, exitCode } from "../../cli/index.ts";
+import type { AskStorage } from "../../commands/look-back/index.ts";
 import { type StorageReader, storageKey } from "../../operator/cluster/objects/index.ts";
 import { KubeError } from "../../operator/runtime/index.ts";
 import { type EtcdBackup, type EtcdBackupSchedule, resources } from "../../operator/types/index.ts";
-import type { AskStorage } from "../../undo/index.ts";
 import { keysOf } from "../backups/restore.ts";
 import { readNamed, readReferring } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";

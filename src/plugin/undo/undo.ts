@@ -8,7 +8,12 @@ import {
   UsageError,
 } from "../../cli/index.ts";
 import type { Client } from "../../client/index.ts";
-import { printable, runUndoCommand, storageFlags, undoCommands } from "../../undo/index.ts";
+import {
+  lookBackCommands,
+  printable,
+  runLookBackCommand,
+  storageFlags,
+} from "../../commands/look-back/index.ts";
 import { type CommandLine, wordsOf } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { clientThrough, openTunnels } from "../exec.ts";
@@ -17,7 +22,7 @@ import { StorageJobs } from "./storage-jobs.ts";
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
 export async function undo(line: CommandLine, context: CommandContext): Promise<number> {
   const { stdout, stderr, signal, errorIsTerminal = false } = context;
-  const command = undoCommands[line.command as keyof typeof undoCommands];
+  const command = lookBackCommands[line.command as keyof typeof lookBackCommands];
   const flags = new OwnFlags([...command.flags, ...storageFlags]);
   const own = command.flags.map(({ name }) => name);
   parseFlags(wordsOf(line.flags, own), flags);
@@ -34,7 +39,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
   const repeated = ["kubeconfig", "context", "secret", "schedule", "identity", "image"];
   const place = [line.cluster, `--namespace=${context.namespace}`];
   try {
-    return await runUndoCommand(command, {
+    return await runLookBackCommand(command, {
       ...{ flags, signal, connect, env: process.env, isJson: line.flags.output === "json" },
       args: line.argument === undefined ? [] : [line.argument],
       out: { text: stdout, error: stderr, errorIsTerminal },

@@ -1,4 +1,4 @@
-// Writes some keys of a database as an etcd snapshot of their own. See src/undo/DESIGN.md#exporting.
+// Writes some keys of a database as an etcd snapshot of their own. See src/commands/look-back/DESIGN.md#exporting.
 
 import { asBuffer, emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";

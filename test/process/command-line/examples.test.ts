@@ -8,7 +8,7 @@ import { buildTools } from "../../../rigs/commands.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
 import { backupCommands } from "../../../src/backup/flags/commands.ts";
-import { undoCommands } from "../../../src/undo/index.ts";
+import { lookBackCommands } from "../../../src/commands/look-back/index.ts";
 import { Site } from "../undo/rig.ts";
 import { backupsOf, Daemon } from "./rig.ts";
 
@@ -19,7 +19,7 @@ test("the examples work", async () => {
   await using site = await Site.start(quoin);
   const left = new Set([
     ...Object.keys(backupCommands).map((it) => `backup ${it}`),
-    ...Object.keys(undoCommands),
+    ...Object.keys(lookBackCommands),
   ]);
   let coveredMs = 0;
 

@@ -11,9 +11,9 @@ import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { until } from "../../../rigs/until.ts";
 import { RpcError } from "../../../src/client/index.ts";
-import { LiveCluster } from "../../../src/undo/past/cluster.ts";
-import { writeFor } from "../../../src/undo/write/actions.ts";
-import { UndoWriter } from "../../../src/undo/write/writer.ts";
+import { LiveCluster } from "../../../src/commands/look-back/past/cluster.ts";
+import { writeFor } from "../../../src/commands/undo/actions.ts";
+import { UndoWriter } from "../../../src/commands/undo/writer.ts";
 import { numbered, Site } from "./rig.ts";
 
 let site: Site;

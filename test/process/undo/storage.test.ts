@@ -8,7 +8,7 @@ import { after, before, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
-import { askRemotely, hashOfToken } from "../../../src/undo/index.ts";
+import { askRemotely, hashOfToken } from "../../../src/commands/look-back/index.ts";
 import { listening, numbered, Site } from "./rig.ts";
 
 let site: Site;

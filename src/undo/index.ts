@@ -1,7 +1,0 @@
-/** `history`, `diff`, `undo`, `du` and `export` for a program that brings its own connection. See DESIGN.md. */
-
-export type { AskStorage } from "./past/types.ts";
-export { printable } from "./print/text.ts";
-export { askRemotely, hashOfToken, listeningMessage } from "./remote/client.ts";
-export { runUndoCommand, undoCommands } from "./run.ts";
-export { storageFlags } from "./stored/flags.ts";
