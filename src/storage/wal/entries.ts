@@ -7,7 +7,7 @@ import type { Disk, File } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { crc32c } from "./crc32c.ts";
 import { decodeFrameHeader, frameHeaderBytes, RecordType } from "./format.ts";
-import type { EntryRun, ReadRoute } from "./places.ts";
+import type { EntryRun, ReadRoute } from "./positions.ts";
 import { WalError } from "./types.ts";
 
 /** What is read of a run whose end is not known, and at most of one that a replaced tail has made long. */

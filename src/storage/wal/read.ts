@@ -6,7 +6,7 @@ import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeMetadata, RecordType } from "./format.ts";
-import { EntryPositions } from "./places.ts";
+import { EntryPositions } from "./positions.ts";
 import { type LogEnd, type ScanPlace, scanLog } from "./scan.ts";
 import { checkSequence, listSegments, type SegmentName } from "./segments.ts";
 import {

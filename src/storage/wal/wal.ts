@@ -9,7 +9,7 @@ import type { Disk } from "../../ports/index.ts";
 import { readEntries } from "./entries.ts";
 import { encodeMetadata, RecordWriter } from "./format.ts";
 import { Pace } from "./pace.ts";
-import { EntryPositions } from "./places.ts";
+import { EntryPositions } from "./positions.ts";
 import { readLog } from "./read.ts";
 import { probeBytes, SegmentFiles } from "./segment-files.ts";
 import { listSegments, type SegmentName, segmentName } from "./segments.ts";
