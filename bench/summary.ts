@@ -1,4 +1,4 @@
-// Makes the tables and the chart of docs/performance.md from the tables of bench/RESULTS.md.
+// Makes the figures of docs/performance.md and of the README from the tables of bench/RESULTS.md.
 //
 //   npm run bench -- summary
 
@@ -149,10 +149,40 @@ export function summaryFiles(results: string): Record<string, string> {
   };
 }
 
+/** The README's table. Throws if `results` lacks a figure. */
+export function headlineTable(results: string): string {
+  const figures = figuresOf(results);
+  const everyday = (work: string): string[] =>
+    ["etcd", "Quoin"].map((column) => rounded(figures("everyday", [work], column)[0]));
+  // Such a cell has Quoin's median and then etcd's, each perhaps with a range.
+  const failed = (trouble: string): string[] => {
+    const cell = cellOf(partOf(results, "bad-days"), [trouble], "failed requests") ?? "";
+    const [, quoin, etcd] = /^([\d,.]+).* \/ ([\d,.]+)/.exec(cell) ?? [];
+    if (etcd !== undefined && quoin !== undefined) return [etcd, quoin];
+    throw new Error(`${resultsPage} has no failed requests for "${trouble}": measure it again`);
+  };
+  const lines = {
+    "50 writes a second: CPU, % of a core": everyday("50 writes a second: CPU, % of a core"),
+    "50 writes a second: p99, ms": everyday("50 writes a second: p99 of a write, ms"),
+    "A burst: CPU a write, µs": everyday("bursts after 15 s of rest: CPU a write, us"),
+    "Saturation: writes a second": ratesOf(figures, "TLS: Kubernetes write, 1000 clients"),
+    "Saturation: reads a second": ratesOf(figures, "TLS: linearizable get, 1000 clients"),
+    "The leader's disk hangs: failed requests": failed("hung disk: leader"),
+    "A storm of logins: failed requests": failed("storm of 300 logins at once: all"),
+    "The leader has 2 % of a core: failed requests": failed("throttled to 2 % of a core: leader"),
+  };
+  return table(
+    ["Three members", "etcd", "Quoin"],
+    Object.entries(lines).map(([name, cells]) => [name, ...cells]),
+  );
+}
+
 function writeSummary(): void {
-  for (const [path, text] of Object.entries(summaryFiles(read(resultsPage)))) {
+  const results = read(resultsPage);
+  for (const [path, text] of Object.entries(summaryFiles(results))) {
     writeFileSync(join(root, path), text);
   }
+  writePart("README.md", "figures", headlineTable(results));
 }
 
 /** Replaces parts of bench/RESULTS.md, and brings the summary up to date. */

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { restoreReport } from "../backup-report.ts";
 import { chart } from "../chart.ts";
-import { withPart } from "../markdown.ts";
+import { partOf, withPart } from "../markdown.ts";
 import { fullSizes, type Row, rows } from "../matrix.ts";
 import { ratesTable } from "../rates-table.ts";
 import {
@@ -17,7 +17,7 @@ import {
   report,
   type Sample,
 } from "../report.ts";
-import { summaryFiles } from "../summary.ts";
+import { headlineTable, summaryFiles } from "../summary.ts";
 
 const row = (name: string, over: Partial<Row> = {}): Row => ({
   name,
@@ -204,6 +204,13 @@ test("the manual's tables and chart are made from bench/RESULTS.md", () => {
   for (const [path, text] of Object.entries(summaryFiles(results))) {
     assert.ok(read(path) === text, `${path} is out of date: npm run bench -- summary`);
   }
+});
+
+test("the README's figures are made from bench/RESULTS.md", () => {
+  assert.equal(partOf(read("README.md"), "figures").trim(), headlineTable(results));
+  const line = "| hung disk: leader | Go, all endpoints | 3 (1–4) / 71 (69–75) better |";
+  const changed = results.replace(/^\| hung disk: leader .*$/m, line);
+  assert.match(headlineTable(changed), /disk hangs.* \| 71 \| 3 \|/);
 });
 
 test("a new run's rates reach the manual's tables and chart", () => {
