@@ -134,7 +134,8 @@ test("each tarball has the manual, the security policy and the licences", async 
   const licences = ["LICENSE", "licenses/node", "licenses/npm/rocksdb-native/rocksdb.txt"];
   for (const name of built.map((it) => tarballOf(it.name))) {
     const listing = (await execute(["tar", "-tf", join(out, `${name}.tar.gz`)])).split("\n");
-    for (const file of ["README.md", "SECURITY.md", "Documentation/install.md", ...licences])
+    const pages = ["Documentation/install.md", "Documentation/api/etcdcluster.md"];
+    for (const file of ["README.md", "SECURITY.md", ...pages, ...licences])
       assert.ok(listing.includes(`${name}/${file}`), `${name} lacks ${file}`);
   }
 });

@@ -1,4 +1,4 @@
-import { apiPage } from "./api-page.ts";
+import { apiPages } from "./api-page.ts";
 import { clusterDashboard } from "./dashboards/cluster.ts";
 import { dashboardJson } from "./dashboards/grafana.ts";
 import { operatorDashboard } from "./dashboards/operator.ts";
@@ -17,7 +17,7 @@ export function generatedFiles(): Record<string, string> {
   return {
     "docs/flags.md": flagsPage(),
     "docs/metrics.md": metricsPage(),
-    "docs/api.md": apiPage(definitions),
+    ...apiPages(definitions),
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
     "charts/quoin/dashboards/quoin-operator.json": dashboardJson(operatorDashboard),

@@ -2,23 +2,32 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { apiPage } from "../api-page.ts";
+import { apiPages, limits } from "../api-page.ts";
 import { readDefinitions, type Schema } from "../read-crds.ts";
 
 const definitions = readDefinitions();
-const page = apiPage(definitions);
-const sections = page.split(/^#+ /m).map((text) => text.split("\n"));
-const linksIn = (text: string): string[] => text.match(/(?<=\[)\w+(?=\]\(#)/g) ?? [];
+const pages = apiPages(definitions);
+const sectionsOf = (file: string): string[][] =>
+  (pages[`docs/api/${file}`] ?? "")
+    .split(/^##+ /m)
+    .slice(1)
+    .map((text) => text.split("\n"));
 
-/** What a section and the types that it links to say, each text with the path that it is about. */
-function* read(heading: string, path: string): Generator<[path: string, text: string]> {
-  const [, ...lines] = sections.find(([it]) => it === heading) ?? assert.fail(heading);
+/** What a section and the sections that it links to say, each text with the path that it is about. */
+function* read(
+  file: string,
+  heading: string,
+  path: string,
+): Generator<[path: string, text: string]> {
+  const [, ...lines] = sectionsOf(file).find(([it]) => it === heading) ?? assert.fail(heading);
   for (const line of lines.filter((it) => !/^\| (Field|---) /.test(it))) {
-    const [, name, type = line] = /^\| \**([^ *]+)\** \| (.*?) \|/.exec(line) ?? [];
+    const [, name, type = line] = /^\| \**([^ *]+)\** \| \*(.*?)\.\* /.exec(line) ?? [];
     const own = name === undefined ? path : `${path}.${name.replace(/\[\]|\{\}/g, "")}`;
     yield [own, line.replaceAll("\\|", "|").replaceAll("&lt;", "<")];
     if (type.includes("`{name}`")) yield [`${own}.name`, "| **name** | string |"];
-    for (const link of linksIn(type)) yield* read(link, own);
+    for (const [, title = "", other] of type.matchAll(/\[([\w.]+)\]\(([\w.]*)#/g)) {
+      yield* read(other || file, title, own);
+    }
   }
 }
 
@@ -41,8 +50,17 @@ function* fieldsOf(
   }
 }
 
+const messagesOf = (it: Schema): string[] =>
+  (it["x-kubernetes-validations"] ?? []).map(({ message }) => message);
 const rulesOf = (it: Schema): string[] =>
-  (it["x-kubernetes-validations"] ?? []).map(({ message }) => `Rule: ${message}`);
+  messagesOf(it).map((message) => limits[message] ?? message);
+
+/** The limits of rules in a text. A bare number is left out, because `minimum` and `maximum` read alike. */
+const limitsIn = (text: string): string[] =>
+  text
+    .split(/<br>|\.\* | \|$|^- |\n/m)
+    .filter((it) => Object.values(limits).includes(it) && !/^At \w+ \d+\.$/.test(it))
+    .sort();
 
 const factsOf = (it: Schema): string[] =>
   [it.description, JSON.stringify(it.default), it.pattern, it.enum, rulesOf(it)]
@@ -58,14 +76,14 @@ const factsOf = (it: Schema): string[] =>
 for (const { kind, schema } of definitions) {
   for (const part of ["spec", "status"]) {
     test(`${kind} ${part} leads to exactly its fields, with their descriptions, defaults and rules`, () => {
-      const printed = Map.groupBy(read(`${kind} ${part}`, part), ([path]) => path);
+      const printed = Map.groupBy(read(`${kind.toLowerCase()}.md`, part, part), ([path]) => path);
       const fields = [...fieldsOf(schema.properties?.[part] ?? {}, part)];
       assert.deepEqual([...printed.keys()].sort(), fields.map(({ path }) => path).sort());
       for (const { path, layers, isRequired } of fields) {
         const text = (printed.get(path) ?? []).map(([, line]) => line).join("\n");
         for (const fact of layers.flatMap(factsOf))
           assert.ok(text.includes(fact), `${path}: ${fact}`);
-        assert.equal(text.split("Rule: ").length - 1, layers.flatMap(rulesOf).length, path);
+        assert.deepEqual(limitsIn(text), limitsIn(layers.flatMap(rulesOf).join("\n")), path);
         assert.equal(text.startsWith("| **"), isRequired, path);
       }
     });
@@ -73,10 +91,21 @@ for (const { kind, schema } of definitions) {
 }
 
 test("each shared type has a name of its own, is printed once, and has several uses", () => {
-  const types = sections.slice(sections.findIndex(([it]) => it === "Shared types") + 1);
+  const types = sectionsOf("types.md");
   const names = types.map(([name]) => name);
   assert.ok(names.length > 0);
   assert.deepEqual(names, [...new Set(names)], "add a name to typeNames in api-page.ts");
   assert.equal(new Set(types.map((lines) => lines.slice(1).join(""))).size, types.length);
-  for (const name of names) assert.ok(linksIn(page).filter((it) => it === name).length > 1, name);
+  const { "docs/api.md": _, ...others } = pages;
+  const links =
+    Object.values(others)
+      .join("")
+      .match(/\w+(?=\]\(types\.md#)/g) ?? [];
+  for (const name of names) assert.ok(links.filter((it) => it === name).length > 1, name);
+});
+
+test("api-limits.yaml has exactly the rules of the definitions", () => {
+  const fields = definitions.flatMap(({ kind, schema }) => [...fieldsOf(schema, kind)]);
+  const messages = fields.flatMap(({ layers }) => layers.flatMap(messagesOf));
+  assert.deepEqual(new Set(Object.keys(limits)), new Set(messages));
 });

@@ -33,8 +33,10 @@ test("the schema of each kind of storage has the fields of its type", () => {
   }
 });
 
-test("the chart holds no definition that crds/ does not", () => {
-  const held = readdirSync(join(root, chartFolder)).map((file) => `${chartFolder}/${file}`);
+test("the chart and the API reference hold no file of a resource that crds/ lacks", () => {
+  const held = [chartFolder, "docs/api"].flatMap((folder) =>
+    readdirSync(join(root, folder)).map((file) => `${folder}/${file}`),
+  );
   assert.deepEqual(
     held.filter((path) => !(path in files)),
     [],
