@@ -6,6 +6,7 @@ import { globSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { root } from "../../../../rigs/checkout.ts";
 import { Shell } from "../../../../rigs/manual-page.ts";
 import { until } from "../../../../rigs/until.ts";
@@ -34,6 +35,43 @@ test("the manual builds without a dead link, and its pages are in the search ind
   assert.ok(
     JSON.parse(index).languages.en.page_count > globSync("docs/**/*.md", { cwd: root }).length,
   );
+});
+
+/** What a reader types, and the page of docs/ that must come first. */
+const searches = {
+  "disk full": "runbooks/space-low",
+  "rate limit": "noisy-clients",
+  "point in time": "restore",
+  "lost quorum": "runbooks/quorum-lost",
+  upgrade: "upgrade",
+  "tenant quota": "tenants",
+  restore: "restore",
+  switchover: "switchover",
+  grafana: "monitoring",
+  EtcdBackupSchedule: "api/etcdbackupschedule",
+};
+
+interface Pagefind {
+  options(options: { basePath: string; baseUrl: string }): Promise<void>;
+  search(words: string): Promise<{ results: { data(): Promise<{ url: string }> }[] }>;
+}
+
+test("usual searches give the fitting page first", async (t) => {
+  // This is the script that a browser loads. It fetches the index, and Node fetches no files.
+  const basePath = pathToFileURL(join(root, ".out/site/pagefind/")).href;
+  t.mock.method(
+    globalThis,
+    "fetch",
+    async (url: string) => new Response(readFileSync(new URL(url))),
+  );
+  const pagefind: Pagefind = await import(`${basePath}pagefind.js`);
+  await pagefind.options({ basePath, baseUrl: "/" });
+  const found: Record<string, string | undefined> = {};
+  for (const words of Object.keys(searches)) {
+    const { results } = await pagefind.search(words);
+    found[words] = (await results[0]?.data())?.url.replace(/^\/docs\/|\.md\/$/g, "");
+  }
+  assert.deepEqual(found, searches);
 });
 
 test("a dead link, anchor or image fails the build", () => {
