@@ -29,8 +29,6 @@ export class KubernetesForm implements Form {
   readonly etcdctl = ["kubectl", "exec", "-i", client, "--", "etcdctl"] as const;
   readonly etcdctlOptions = {};
   readonly #image: string;
-  /** A restore's name works once for a cluster, so each run of the demo has its own names. */
-  readonly #name = `${cluster}-${Date.now().toString(36)}`;
 
   constructor(image: string) {
     this.#image = image;
@@ -66,25 +64,26 @@ export class KubernetesForm implements Form {
 
   async backUp(): Promise<void> {
     await shown("apply", "--server-side", "-f", "e2e/demo/schedule.yaml");
-    await quiet("wait", `cronjob/${cluster}-backup`, "--for=create", timeout);
-    say("The schedule's CronJob runs at night. This starts it now:");
-    await shown("create", "job", `--from=cronjob/${cluster}-backup`, this.#name);
-    const isRestorable = `--for=jsonpath={.status.lastVerifiedBackup}=${this.#name}`;
-    await quiet("wait", `etcdbackupschedule/${cluster}`, isRestorable, timeout);
-    await shown("get", "etcdbackup", this.#name);
+    await this.#untilArchived();
+    say("The schedule takes a backup each night. This takes one now, with the same settings:");
+    await shown("quoin", "backup", cluster, "--wait");
   }
 
   async archive(): Promise<void> {
+    await this.#untilArchived();
+    await shown("get", "etcdbackupschedule", cluster);
+  }
+
+  async #untilArchived(): Promise<void> {
     const writtenMs = Date.now();
     const completeTime = "-o=jsonpath={.status.archive.completeTime}";
     await until(
-      "the archive to have the key",
+      "the archive to have every write",
       async () =>
         Date.parse(await quiet("get", "etcdbackupschedule", cluster, completeTime)) >= writtenMs,
       300,
       500,
     );
-    await shown("get", "etcdbackupschedule", cluster);
   }
 
   async destroy(): Promise<void> {
@@ -97,8 +96,7 @@ export class KubernetesForm implements Form {
   }
 
   async restore(): Promise<void> {
-    const request = [`--schedule=${cluster}`, "--in-place", `--name=${this.#name}`];
-    await shown("quoin", "restore", cluster, ...request, "--wait");
+    await shown("quoin", "restore", cluster, `--schedule=${cluster}`, "--in-place", "--wait");
     await this.#sayToken();
     await this.#startClient();
   }

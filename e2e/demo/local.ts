@@ -19,6 +19,7 @@ import { announce, type Command, type RunOptions, run, say } from "./narrator.ts
 import type { Form } from "./story.ts";
 
 const bin = join(root, "bin");
+const storage = "backups";
 const names = ["m1", "m2", "m3"];
 /** demo.sh sets this variable if it has unpacked libatomic. */
 const { LD_LIBRARY_PATH = "" } = process.env;
@@ -28,7 +29,6 @@ export class LocalForm implements Form, AsyncDisposable {
   readonly etcdctl = ["etcdctl"] as const;
   readonly #folder = mkdtempSync(join(tmpdir(), "quoin-demo-"));
   readonly #tls = writeCertificates(this.#folder);
-  readonly #storage = `--directory=${join(this.#folder, "backups")}`;
   #members: Member[] = [];
   #archiver: ChildProcess | undefined;
   /** The archiver's last log line, and its last status. */
@@ -39,37 +39,35 @@ export class LocalForm implements Form, AsyncDisposable {
     process.on("exit", () => rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 }));
   }
 
+  /** The user's own ETCDCTL_* variables are left out, because they could name another cluster. */
   get etcdctlOptions(): RunOptions {
-    return this.#options({
-      ETCDCTL_ENDPOINTS: this.#endpoints(),
+    const bare = bareEnvironment();
+    const env = {
+      ...bare,
+      PATH: `${bin}${delimiter}${bare["PATH"]}`,
+      LD_LIBRARY_PATH,
+      TMPDIR: this.#folder,
+      ETCDCTL_ENDPOINTS: this.#members.map((member) => member.endpoint).join(","),
       ETCDCTL_CACERT: "ca.crt",
       ETCDCTL_CERT: "tls.crt",
       ETCDCTL_KEY: "tls.key",
       ETCDCTL_DIAL_TIMEOUT: "30s",
       ETCDCTL_COMMAND_TIMEOUT: "60s",
-    });
+    };
+    return { cwd: this.#folder, env };
   }
 
   async start(): Promise<void> {
     say(`The certificates, the disks and the backup are in ${this.#folder}.`);
+    say("The variables ETCDCTL_* give etcdctl and quoin the endpoints and the certificates.");
     await this.#planMembers();
     await this.#startMembers();
   }
 
   async backUp(): Promise<void> {
-    const flags = [
-      ...[this.#storage, `--endpoints=${this.#endpoints()}`],
-      ...["--cacert=ca.crt", "--cert=tls.crt", "--key=tls.key"],
-      ...["--cluster=demo/orders", "--lineage=demo"],
-    ];
-    this.#startArchiver([...flags, "--interval=1s"]);
+    this.#startArchiver();
     await this.archive();
-    const { manifest } = await this.#job(
-      "save",
-      ...flags,
-      "--backup=demo/first",
-      "--verify=Restore",
-    );
+    const { manifest } = await this.#job("save", storage, "--verify=Restore");
     if (manifest?.verified === undefined) throw new Error("the backup is not verified");
   }
 
@@ -91,21 +89,15 @@ export class LocalForm implements Form, AsyncDisposable {
       await member.stop("SIGKILL");
       rmSync(member.dataDir, { recursive: true });
     }
-    say(
-      `Only the storage is left: ${readdirSync(join(this.#folder, "backups", "demo", "orders")).join(", ")}`,
-    );
+    say(`No disk is left, only ${readdirSync(this.#folder).join(", ")}`);
   }
 
   async restore(): Promise<void> {
     const { initialCluster, token } = await this.#planMembers();
-    const restoreOf = ({ name, peerUrl, dataDir }: Member): Promise<JobReport> =>
-      this.#job(
-        ...["restore", this.#storage, "--cluster=demo/orders", `--data-dir=${dataDir}`],
-        ...[`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`],
-        ...[`--initial-cluster=${initialCluster}`, `--initial-cluster-token=${token}`],
-        "--revision-bump=1000000000",
-      );
-    for (const member of this.#members) await restoreOf(member);
+    const cluster = [`--initial-cluster=${initialCluster}`, `--initial-cluster-token=${token}`];
+    for (const { name } of this.#members) {
+      await this.#job("restore", storage, `--data-dir=${name}.data`, `--name=${name}`, ...cluster);
+    }
     await this.#startMembers();
   }
 
@@ -114,10 +106,10 @@ export class LocalForm implements Form, AsyncDisposable {
     await Promise.all(this.#members.map((member) => member.stop("SIGKILL")));
   }
 
-  #startArchiver(flags: readonly string[]): void {
-    const args = ["backup", "archive", ...flags];
+  #startArchiver(): void {
+    const args = ["backup", "archive", storage, "--interval=1s"];
     announce(["quoin", ...args]);
-    const { cwd, env } = this.#options({});
+    const { cwd, env } = this.etcdctlOptions;
     const archiver = spawn("quoin", args, { cwd, env, stdio: ["ignore", "ignore", "pipe"] });
     createInterface(archiver.stderr).on("line", (line) => {
       this.#archiverLine = line;
@@ -170,25 +162,11 @@ export class LocalForm implements Form, AsyncDisposable {
   async #job(...args: string[]): Promise<JobReport> {
     const command: Command = ["quoin", "backup", ...args];
     announce(command);
-    const output = await run(command, this.#options({}));
+    const output = await run(command, this.etcdctlOptions);
     const report = parseJobReport(output);
     if (report === undefined) throw new Error(`quoin backup wrote no report: ${output}`);
     say(report.message);
     return report;
-  }
-
-  #endpoints(): string {
-    return this.#members.map((member) => member.endpoint).join(",");
-  }
-
-  /** The user's own ETCDCTL_* variables are left out, because they could name another cluster. */
-  #options(variables: NodeJS.ProcessEnv): RunOptions {
-    const bare = bareEnvironment();
-    const PATH = `${bin}${delimiter}${bare["PATH"]}`;
-    return {
-      cwd: this.#folder,
-      env: { ...bare, PATH, LD_LIBRARY_PATH, TMPDIR: this.#folder, ...variables },
-    };
   }
 }
 

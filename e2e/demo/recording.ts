@@ -5,8 +5,8 @@ export interface Printed {
   readonly atMs: number;
 }
 
-const [columns, rows] = [104, 18];
-const [widthPx, rowPx, marginPx] = [860, 18, 16];
+const [columns, rows] = [108, 18];
+const [widthPx, rowPx, marginPx] = [890, 18, 16];
 /** Bursts are slowed, and waits are cut. The text has the true times. */
 const [shortestMs, longestMs, lastScreenMs] = [150, 1500, 6000];
 
@@ -15,11 +15,15 @@ function colourOf(line: string): string {
   return /^ +\$ /.test(line) ? "#79c0ff" : "#e6edf3";
 }
 
+const indent = " ".repeat(8);
+
+/** Breaks at a space. Only a word that fills a whole row is broken, if possible after a comma or slash. */
 function wrap(line: string): string[] {
   if (line.length <= columns) return [line];
-  const space = line.lastIndexOf(" ", columns);
-  const end = space > columns / 2 ? space : columns;
-  return [line.slice(0, end), ...wrap(`        ${line.slice(end).trimStart()}`)];
+  const after = (mark: string): number => line.lastIndexOf(mark, columns - 1) + 1;
+  const ends = [line.lastIndexOf(" ", columns), after(","), after("/")];
+  const end = ends.find((it) => it > indent.length) ?? columns;
+  return [line.slice(0, end), ...wrap(indent + line.slice(end).trimStart())];
 }
 
 const escaped = (text: string): string =>

@@ -16,6 +16,9 @@ import { run } from "./user-machine.ts";
 /** The titles of the steps. */
 const stepsOf = (text: string): string[] => text.match(/(?<=^|>)\d\. [^<\n]+/gm) ?? [];
 
+const flagsOf = (text: string): string[] =>
+  text.slice(text.indexOf("1. Start"), text.indexOf("The data survived")).match(/--[a-z-]+/g) ?? [];
+
 test("a machine that cannot run Kubernetes gets the whole story, as the README shows it", async () => {
   // /proc has no room for a cluster. The variables of etcdctl must not lead the demo elsewhere.
   using shell = new Shell({ XDG_CACHE_HOME: "/proc/cache", ETCDCTL_USER: "nobody:wrong" });
@@ -31,6 +34,7 @@ test("a machine that cannot run Kubernetes gets the whole story, as the README s
   assert.deepEqual(stepsOf(recorded), stepsOf(output));
   const shown = readFileSync(join(root, "docs/pictures/demo.svg"), "utf8");
   assert.deepEqual(stepsOf(shown), stepsOf(output), "record the demo again: see CONTRIBUTING.md");
+  assert.deepEqual(flagsOf(shown), flagsOf(output), "record the demo again: see CONTRIBUTING.md");
   assert.match(output, /demo needs root/);
   assert.deepEqual(commandLinesWith(join(shell.folder, "quoin-demo")), []);
   assert.ok(!readdirSync(shell.folder).some((name) => name.startsWith("quoin-demo")));

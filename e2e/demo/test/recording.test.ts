@@ -3,12 +3,19 @@ import { test } from "node:test";
 import { recording } from "../recording.ts";
 
 test("a recording escapes markup, and wraps a long line without losing text", () => {
-  const svg = recording([{ text: `<a> &\x07\n${"x".repeat(110)}`, atMs: 0 }]);
+  const svg = recording([{ text: `<a> &\x07\n${"x".repeat(114)}`, atMs: 0 }]);
   assert.deepEqual(svg.match(/[^>]+(?=<\/text>)/g), [
     "&#60;a&#62; &#38; ",
-    "x".repeat(104),
+    "x".repeat(108),
     "        xxxxxx",
   ]);
+});
+
+test("a recording breaks no word or number", () => {
+  const url = "https://127.0.0.1:17812,";
+  const svg = recording([{ text: `    $ quoin ${url.repeat(5)} end`, atMs: 0 }]);
+  const rows = svg.match(/[^>]+(?=<\/text>)/g)?.map((it) => it.trim());
+  assert.deepEqual(rows, ["$ quoin", url.repeat(4), `${url} end`]);
 });
 
 test("a recording keeps a short wait, and cuts a long one", () => {
