@@ -13,7 +13,6 @@ import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { startAzurite, startGcs } from "../rigs/cloud-emulators.ts";
 import { execute } from "../rigs/commands.ts";
@@ -28,9 +27,9 @@ import { destinationFrom, openDestination } from "../src/backup/storage/destinat
 import { Client } from "../src/client/index.ts";
 import { jsonFields } from "../src/lib/text/json-fields.ts";
 import { createCluster } from "./cluster.ts";
-import { exitOnSignals, machine, memoryBytesOf, temporaryFolder } from "./processes.ts";
+import { exitOnSignals, machine, memoryBytesOf, parseFlags, temporaryFolder } from "./processes.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     seconds: { type: "string", default: "30" },
     rounds: { type: "string", default: "3" },

@@ -20,7 +20,6 @@ import {
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { makeSnapshot } from "../rigs/made-snapshot.ts";
@@ -36,10 +35,10 @@ import {
   type Measured,
   restoreReport,
 } from "./backup-report.ts";
-import { etcdVersion, machine, quoinVersion } from "./processes.ts";
+import { etcdVersion, machine, parseFlags, quoinVersion } from "./processes.ts";
 import { record } from "./summary.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     gb: { type: "string", default: "0.5" },
     "value-bytes": { type: "string", default: "1900,200" },

@@ -8,7 +8,7 @@ import type { Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { refuse, temporaryFolder } from "./processes.ts";
 
-/** For `parseArgs`. */
+/** For `parseFlags`. */
 export const buildOptions = {
   commit: { type: "string", multiple: true },
   checkout: { type: "string", multiple: true },

@@ -5,17 +5,16 @@
 //     [--starts N] [--rounds N] [--seconds N]
 
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { type Program, quoin, toolFolder, unpack } from "../rigs/members/member.ts";
 import { QuotasClient } from "../src/client/tenants/index.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type Row, rows } from "./matrix.ts";
-import { exitOnSignals, machine, temporaryFolder } from "./processes.ts";
+import { exitOnSignals, machine, parseFlags, temporaryFolder } from "./processes.ts";
 import { type Measurement, median, rateText, times } from "./report.ts";
 import { measureWindow } from "./window.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   allowNegative: true,
   options: {
     commit: { type: "string", multiple: true, default: [] },

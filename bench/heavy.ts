@@ -4,7 +4,6 @@
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import {
   createMembers,
   etcd,
@@ -17,11 +16,18 @@ import { probeDuring } from "./heavy-probes.ts";
 import { type Row, type Scene, scenes } from "./heavy-scenes.ts";
 import { table } from "./markdown.ts";
 import { messageOf } from "./pair.ts";
-import { etcdVersion, exitOnSignals, machine, quoinVersion, temporaryFolder } from "./processes.ts";
+import {
+  etcdVersion,
+  exitOnSignals,
+  machine,
+  parseFlags,
+  quoinVersion,
+  temporaryFolder,
+} from "./processes.ts";
 import { times } from "./report.ts";
 import { record } from "./summary.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   allowNegative: true,
   options: {
     ...buildOptions,

@@ -9,7 +9,6 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempDisposableSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { writeText } from "../rigs/certificates.ts";
 import { type Emulator, startAzurite } from "../rigs/cloud-emulators.ts";
@@ -20,8 +19,9 @@ import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { S3Server } from "../rigs/s3-server.ts";
 import type { JobReport } from "../src/backup/index.ts";
 import { startGcsSink } from "./gcs-sink.ts";
+import { parseFlags } from "./processes.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     gb: { type: "string", default: "0.3" },
     kinds: { type: "string", default: "directory,s3,gcs,azure" },

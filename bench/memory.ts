@@ -6,7 +6,6 @@ import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { setTimeout } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { createMembers, etcd, type Member, type Program } from "../rigs/members/member.ts";
 import { until } from "../rigs/until.ts";
 import { buildOptions, buildServers } from "./builds.ts";
@@ -17,12 +16,13 @@ import {
   exitOnSignals,
   machine,
   memoryBytesOf,
+  parseFlags,
   quoinVersion,
   temporaryFolder,
 } from "./processes.ts";
 import { record } from "./summary.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     ...buildOptions,
     docs: { type: "boolean", default: false },

@@ -3,17 +3,16 @@
 //   npm run bench -- old-age [--seconds N] [--starts N] [--alone]
 
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { toolFolder } from "../rigs/members/member.ts";
 import { makeOld, runningSince } from "../rigs/members/old-age.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { quickSizes, rows } from "./matrix.ts";
-import { exitOnSignals, machine, quoinVersion, refuse, shipped } from "./processes.ts";
+import { exitOnSignals, machine, parseFlags, quoinVersion, refuse, shipped } from "./processes.ts";
 import { type Measurement, median } from "./report.ts";
 import { type Load, measureWindow } from "./window.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     seconds: { type: "string", default: "2" },
     starts: { type: "string", default: "5" },

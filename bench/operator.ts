@@ -5,7 +5,6 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import { freePorts } from "../rigs/free-ports.ts";
 import { operatorToken } from "../rigs/kube/api-server.ts";
@@ -23,8 +22,9 @@ import {
 import { runKubelet } from "../rigs/kube/kubelet.ts";
 import { Hopeless, until } from "../rigs/until.ts";
 import { type EtcdCluster, holdsNow, resources } from "../src/operator/types/index.ts";
+import { parseFlags } from "./processes.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: { clusters: { type: "string", default: "300" }, beside: { type: "string" } },
 });
 const count = Number(values.clusters);

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { arch, cpus, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
+import { type ParseArgsConfig, parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import type { Program } from "../rigs/members/member.ts";
 
@@ -35,8 +36,18 @@ export function refuse(reason: string): never {
   process.exit(2);
 }
 
+/** Node's `parseArgs`, which refuses a mistake in one line. */
+export function parseFlags<T extends ParseArgsConfig>(config: T): ReturnType<typeof parseArgs<T>> {
+  try {
+    return parseArgs(config);
+  } catch (error) {
+    const names = Object.keys(config.options ?? {}).map((name) => `--${name}`);
+    return refuse(`${(error as Error).message}. The flags are ${names.join(", ")}`);
+  }
+}
+
 export const positive = (flag: string, value: string): number =>
-  Number(value) > 0 ? Number(value) : refuse(`${flag} must be above 0; it is ${value}`);
+  Number(value) > 0 ? Number(value) : refuse(`${flag} must be a number above 0; it is ${value}`);
 
 /** Members are killed and folders removed on "exit", which a signal alone would skip. */
 export function exitOnSignals(): void {

@@ -10,7 +10,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { root } from "../rigs/checkout.ts";
 import { etcd, type Program, programNamed, toolFolder } from "../rigs/members/member.ts";
 import { buildOptions, buildServers } from "./builds.ts";
@@ -30,6 +29,7 @@ import {
   exitOnSignals,
   machine,
   outputOf,
+  parseFlags,
   positive,
   quoinVersion,
   refuse,
@@ -39,7 +39,7 @@ import { type About, label, type Run, report, type Sample } from "./report.ts";
 import { record } from "./summary.ts";
 import { v2Rows } from "./v2-matrix.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     ...buildOptions,
     rounds: { type: "string" },

@@ -2,7 +2,6 @@
 //
 //   npm run bench -- sizing [--docs]
 
-import { parseArgs } from "node:util";
 import { createMembers, type Member, toolFolder } from "../rigs/members/member.ts";
 import { fill } from "./fill.ts";
 import { table, writePart } from "./markdown.ts";
@@ -11,12 +10,13 @@ import {
   machine,
   memoryBytesOf,
   outputOf,
+  parseFlags,
   quoinVersion,
   shipped,
   temporaryFolder,
 } from "./processes.ts";
 
-const { values } = parseArgs({ options: { docs: { type: "boolean", default: false } } });
+const { values } = parseFlags({ options: { docs: { type: "boolean", default: false } } });
 /** The operator's defaults for a volume of 10Gi or more. */
 const serverFlags = [`--quota-backend-bytes=${2 * 2 ** 30}`, `--quoin-memory-bytes=${5 * 2 ** 30}`];
 

@@ -4,17 +4,16 @@
 
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { type Member, toolFolder } from "../rigs/members/member.ts";
 import { createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type MemberCount, rows } from "./matrix.ts";
-import { exitOnSignals, machine, quoinVersion, shipped } from "./processes.ts";
+import { exitOnSignals, machine, parseFlags, quoinVersion, shipped } from "./processes.ts";
 import { label, times } from "./report.ts";
 import { record } from "./summary.ts";
 import { type Load, measureWindow } from "./window.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     seconds: { type: "string", default: "5" },
     docs: { type: "boolean", default: false },

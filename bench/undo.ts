@@ -9,14 +9,14 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { createMembers, etcd, type Member, quoin } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { until } from "../rigs/until.ts";
 import { table } from "../src/lib/text/table.ts";
 import { fill } from "./fill.ts";
+import { parseFlags } from "./processes.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     keys: { type: "string", default: "1000000" },
     bytes: { type: "string", default: "100" },

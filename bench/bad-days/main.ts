@@ -9,7 +9,7 @@ import { type ChildProcess, execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { parseArgs, promisify } from "node:util";
+import { promisify } from "node:util";
 import { root } from "../../rigs/checkout.ts";
 import { obstacle } from "../../rigs/loop-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
@@ -20,6 +20,7 @@ import {
   exitOnSignals,
   machine,
   outputOf,
+  parseFlags,
   quoinVersion,
   refuse,
   temporaryFolder,
@@ -30,7 +31,7 @@ import { reportOf } from "./report.ts";
 import { rows as allRows, type Row, runsAlone, type Traffic } from "./rows.ts";
 import type { Trial } from "./stage.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     only: { type: "string", default: "" },
     runs: { type: "string", default: "1,2,3" },

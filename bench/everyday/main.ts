@@ -4,7 +4,6 @@
 //     [--commit HASH]... [--checkout FOLDER]...
 
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { buildOptions, buildServers } from "../builds.ts";
 import { startCluster } from "../cluster.ts";
@@ -14,6 +13,7 @@ import {
   etcdVersion,
   exitOnSignals,
   machine,
+  parseFlags,
   positive,
   quoinVersion,
   refuse,
@@ -23,7 +23,7 @@ import { measureWindow } from "../window.ts";
 import { everydayTable, type Sample } from "./report.ts";
 import { fullSeconds, type Scene, type Stage, scenes } from "./scenes.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   options: {
     ...buildOptions,
     only: { type: "string", default: "" },

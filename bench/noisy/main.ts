@@ -6,7 +6,6 @@
 // The exit code is 1 if Quoin misses an aim.
 
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { type Abuser, abusers } from "../../rigs/load.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { table } from "../markdown.ts";
@@ -16,6 +15,7 @@ import {
   etcdVersion,
   exitOnSignals,
   machine,
+  parseFlags,
   quoinVersion,
   refuse,
   shipped,
@@ -25,7 +25,7 @@ import { missedAims, type Outcome } from "./figures.ts";
 import { beside, offenders, secondsToTop } from "./scenes.ts";
 import { createNoisyStage, type NoisySetup, type NoisyStage, places } from "./stage.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   allowNegative: true,
   options: {
     only: { type: "string", default: "" },

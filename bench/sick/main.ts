@@ -7,7 +7,6 @@
 // The exit code is 1 if Quoin misses an aim or raises a false alarm.
 
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { obstacle } from "../../rigs/loop-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { table } from "../markdown.ts";
@@ -16,6 +15,7 @@ import {
   etcdVersion,
   exitOnSignals,
   machine,
+  parseFlags,
   quoinVersion,
   refuse,
   shipped,
@@ -25,7 +25,7 @@ import { staysCalm } from "./calm.ts";
 import { type Cell, columns, type Scene, scenesOf } from "./scenes.ts";
 import type { Setup } from "./stage.ts";
 
-const { values } = parseArgs({
+const { values } = parseFlags({
   allowNegative: true,
   options: {
     only: { type: "string", default: "" },
