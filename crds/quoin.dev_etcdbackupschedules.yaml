@@ -957,7 +957,7 @@ spec:
                       format: date-time
                     lagSeconds: {type: integer, format: int64, description: "The age of completeTime. It is absent while the cluster is hibernated."}
                     lastRevision: {type: integer, format: int64}
-                    verifiedBaseTime: {type: string, format: date-time, description: "The time of this history's newest verified base. An archiver before 0.11 does not report it."}
+                    verifiedBaseTime: {type: string, format: date-time, description: "The time of this history's newest verified base."}
                     gaps:
                       description: The newest five times that cannot be restored, newest first.
                       type: array

@@ -1290,8 +1290,8 @@ spec:
                           message: "set repair.gracePeriod to at least 10s: a node that restarts needs longer"
                 quotas:
                   description: >-
-                    Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes stay. It needs
-                    members of 0.8 or later, and after the first quota they cannot go back to an older version.
+                    Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes stay. The first quota
+                    ends the live way back to etcd for good, and limits a rollback (docs/upgrade.md#roll-back).
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: map
@@ -1654,8 +1654,7 @@ spec:
                   type: string
                 ipFamilyPolicy:
                   description: >-
-                    The IP family policy for new Services. Absent in clusters that the operator of 0.1 created, whose Services
-                    have one IP family.
+                    The IP family policy for new Services. Without it, they have one IP family.
                   type: string
                 tls:
                   description: The TLS modes that clients and peers use now. Absent if the cluster never had TLS.
@@ -1729,7 +1728,7 @@ spec:
                     usedPercent: {type: integer, format: int32}
                     compactedRevision: {type: integer, format: int64, description: "The revision of the last compaction that the quota caused."}
                 grownSizeBytes: {type: integer, format: int64, description: "The volume size that the data has asked for under storage.maxSize. The volumes get the larger of this and storage.size."}
-                memoryRequestMiB: {type: integer, format: int32, description: "The memory that a new pod requests without spec.resources. Absent in clusters that an operator before 0.8 created."}
+                memoryRequestMiB: {type: integer, format: int32, description: "The memory that a new pod requests without spec.resources."}
                 memoryRefusal:
                   description: Why a pod could not start with a larger request. No member restarts for memory until the spec changes.
                   type: object
@@ -1750,18 +1749,16 @@ spec:
                     Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a
                     node affinity is set. It requests 512Mi of memory, and version 2 adds the quota to that.
                     Version 3 turns etcdOptions.quotaCompaction on.
-                    Absent in clusters that the operator of 0.1 created.
                   type: integer
                   format: int32
                 resilienceDefaults:
                   description: >-
-                    Version 1 spreads the members over zones, and turns repair.sickMembers on. Absent in clusters that an
-                    operator before 0.6 created.
+                    Version 1 spreads the members over zones, and turns repair.sickMembers on.
                   type: integer
                   format: int32
                 toleratedStorage:
                   description: >-
-                    Only in clusters that an operator before 0.6 created. If their volumes differed from spec.storage at the
+                    Only in some upgraded clusters (docs/upgrade.md). If their volumes differed from spec.storage at the
                     upgrade, this has that size and class, and no member is replaced until one of them changes.
                   type: string
                 volumeSize: {type: string, maxLength: 64, description: "The actual size of the smallest volume, up to the requested size."}
