@@ -41,6 +41,7 @@ test("the manual builds without a dead link, and its pages are in the search ind
 const searches = {
   "disk full": "runbooks/space-low",
   "rate limit": "noisy-clients",
+  "encrypt backups": "backup-protection",
   "point in time": "restore",
   "lost quorum": "runbooks/quorum-lost",
   upgrade: "upgrade",
