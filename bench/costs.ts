@@ -10,7 +10,7 @@ import { QuotasClient } from "../src/client/tenants/index.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { fullSizes, type Row, rows } from "./matrix.ts";
-import { exitOnSignals, machine, parseFlags, temporaryFolder } from "./processes.ts";
+import { exitOnSignals, machine, parseFlags, pattern, temporaryFolder } from "./processes.ts";
 import { type Measurement, median, rateText, times } from "./report.ts";
 import { measureWindow } from "./window.ts";
 
@@ -100,7 +100,7 @@ const compared = [
   ["p99Ms", "p99"],
 ] as const;
 const lines: string[][] = [];
-for (const row of rows.filter(({ name }) => new RegExp(values.only).test(name))) {
+for (const row of rows.filter(({ name }) => pattern("--only", values.only).test(name))) {
   const samples: Measurement[][][] = [];
   for (let i = 0; i < Number(values.starts); i++) samples.push(await sample(row, i));
   for (const [i, name] of [...subjects.keys()].entries()) {

@@ -21,6 +21,7 @@ import {
   exitOnSignals,
   machine,
   parseFlags,
+  pattern,
   quoinVersion,
   temporaryFolder,
 } from "./processes.ts";
@@ -40,7 +41,7 @@ if (values.docs && (values.only !== "" || !values.etcd)) {
   console.error("bench: --docs rewrites the whole table; run it without --only and --no-etcd");
   process.exit(2);
 }
-const only = new RegExp(values.only);
+const only = pattern("--only", values.only);
 const serverFlags = ["--quota-backend-bytes=8589934592", "--log-level=warn"];
 const columns = ["serializable read", "linearizable read", "put", "the operation"];
 

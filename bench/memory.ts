@@ -17,6 +17,7 @@ import {
   machine,
   memoryBytesOf,
   parseFlags,
+  pattern,
   quoinVersion,
   temporaryFolder,
 } from "./processes.ts";
@@ -117,7 +118,7 @@ exitOnSignals();
 await using stack = new AsyncDisposableStack();
 const builds = await buildServers(values, stack);
 const lines: string[][] = [];
-for (const content of contents.filter(({ name }) => new RegExp(values.only).test(name))) {
+for (const content of contents.filter(({ name }) => pattern("--only", values.only).test(name))) {
   for (const program of [oracle, ...builds]) lines.push(await measure(program, content));
 }
 const header = ["content", "", "MiB at rest", "idle, % of a core"];

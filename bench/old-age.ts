@@ -8,7 +8,15 @@ import { makeOld, runningSince } from "../rigs/members/old-age.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { table } from "./markdown.ts";
 import { quickSizes, rows } from "./matrix.ts";
-import { exitOnSignals, machine, parseFlags, quoinVersion, refuse, shipped } from "./processes.ts";
+import {
+  exitOnSignals,
+  machine,
+  parseFlags,
+  positive,
+  quoinVersion,
+  refuse,
+  shipped,
+} from "./processes.ts";
 import { type Measurement, median } from "./report.ts";
 import { type Load, measureWindow } from "./window.ts";
 
@@ -19,9 +27,8 @@ const { values } = parseFlags({
     alone: { type: "boolean" },
   },
 });
-const [seconds, starts] = [Number(values.seconds), Number(values.starts)];
-if (!(seconds > 0)) refuse(`--seconds must be above 0; it is ${values.seconds}`);
-if (!(starts >= 1)) refuse(`--starts must be 1 or more; it is ${values.starts}`);
+const seconds = positive("--seconds", values.seconds);
+const starts = positive("--starts", values.starts);
 const measured = rows.filter((row) => row.ports === "tls" && row.clients === 1000);
 
 interface Pair {

@@ -49,6 +49,14 @@ export function parseFlags<T extends ParseArgsConfig>(config: T): ReturnType<typ
 export const positive = (flag: string, value: string): number =>
   Number(value) > 0 ? Number(value) : refuse(`${flag} must be a number above 0; it is ${value}`);
 
+export function pattern(flag: string, value: string): RegExp {
+  try {
+    return new RegExp(value);
+  } catch {
+    return refuse(`${flag} must be a regular expression; it is ${value}`);
+  }
+}
+
 /** Members are killed and folders removed on "exit", which a signal alone would skip. */
 export function exitOnSignals(): void {
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));

@@ -30,6 +30,7 @@ import {
   machine,
   outputOf,
   parseFlags,
+  pattern,
   positive,
   quoinVersion,
   refuse,
@@ -73,7 +74,7 @@ if (values.docs && headlineSeconds < 10)
 /** v2 has no fill of 100,000 keys before its first row, during which V8 would compile. */
 const warmupSeconds = values.v2 ? seconds : Math.min(1.5, seconds / 2);
 const sizes: Sizes = values.quick ? quickSizes : fullSizes;
-const only = new RegExp(values.only);
+const only = pattern("--only", values.only);
 
 function rowsOn(count: MemberCount, ports: Ports): readonly Row[] {
   return rows

@@ -21,6 +21,7 @@ import {
   machine,
   outputOf,
   parseFlags,
+  pattern,
   quoinVersion,
   refuse,
   temporaryFolder,
@@ -61,7 +62,7 @@ const paced = (traffic: Traffic): Traffic =>
     ? traffic
     : { ...traffic, putsPerSecond: rate, getsPerSecond: rate };
 const rows = allRows
-  .filter(({ name }) => new RegExp(values.only).test(name))
+  .filter(({ name }) => pattern("--only", values.only).test(name))
   .map((row) => ({ ...row, seconds: seconds ?? row.seconds, traffic: paced(row.traffic) }));
 if (rows.length === 0)
   refuse(`--only matches none of:\n${allRows.map(({ name }) => name).join("\n")}`);

@@ -14,6 +14,7 @@ import {
   exitOnSignals,
   machine,
   parseFlags,
+  pattern,
   positive,
   quoinVersion,
   refuse,
@@ -36,7 +37,7 @@ const seconds = positive("--seconds", values.seconds);
 const rounds = positive("--rounds", values.rounds);
 if (values.docs && (values.only !== "" || seconds !== fullSeconds))
   refuse("--docs records a whole run; run it without --only and --seconds");
-const chosen = scenes.filter(({ name }) => new RegExp(values.only).test(name));
+const chosen = scenes.filter(({ name }) => pattern("--only", values.only).test(name));
 if (chosen.length === 0)
   refuse(`--only ${values.only} matches none of: ${scenes.map(({ name }) => name).join("; ")}`);
 

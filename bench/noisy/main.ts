@@ -16,6 +16,7 @@ import {
   exitOnSignals,
   machine,
   parseFlags,
+  pattern,
   quoinVersion,
   refuse,
   shipped,
@@ -55,7 +56,7 @@ const place =
   refuse(`--place takes one of: ${Object.keys(places).join(", ")}`);
 const nameOf = (abuser: Abuser | undefined): string => abuser?.name ?? "none";
 const isChosen = (abuser: Abuser | undefined): boolean =>
-  new RegExp(values.only).test(nameOf(abuser));
+  pattern("--only", values.only).test(nameOf(abuser));
 const [rows, sought] = [[undefined, ...abusers].filter(isChosen), offenders.filter(isChosen)];
 if (rows.length + sought.length === 0) {
   refuse(`--only matches none of: ${[undefined, ...abusers, ...offenders].map(nameOf).join("; ")}`);

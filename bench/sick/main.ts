@@ -16,6 +16,7 @@ import {
   exitOnSignals,
   machine,
   parseFlags,
+  pattern,
   quoinVersion,
   refuse,
   shipped,
@@ -48,7 +49,7 @@ function numberOf(flag: "preload-mb" | "idle-seconds" | "calm-minutes", most: nu
 const [preloadMb, idleSeconds] = [numberOf("preload-mb", 6000), numberOf("idle-seconds", 5)];
 const calmMinutes = numberOf("calm-minutes", 1440);
 const scenes = scenesOf(1000 * idleSeconds).filter(({ name }) =>
-  new RegExp(values.only).test(name),
+  pattern("--only", values.only).test(name),
 );
 if (scenes.length === 0)
   refuse(
