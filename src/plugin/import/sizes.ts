@@ -44,7 +44,7 @@ export function translateStorage(
   };
 }
 
-/** The operator's default requests the whole quota as memory, which the old pods' nodes may not have. */
+/** The operator's default request can grow beyond the quota, and the old pods' nodes may not have that memory. */
 export function translateResources({ container, changed }: ImportDraft): V1ResourceRequirements {
   const { limits, requests } = container.resources ?? {};
   const atLeast = (what: string, old: string | undefined, least: string): { memory: string } => {
