@@ -87,7 +87,10 @@ export async function* compared(
     yield changes;
   }
   if (reserved > 0) screen.note(`Left out: ${plural(reserved, "key")}. ${reservedReason}`);
-  if (!hasKeys) screen.note("Neither state has such a key. A prefix needs --prefix.");
+  if (hasKeys) return;
+  screen.note(
+    "Neither state has such a key. A deleted key needs a state from before its deletion, and a prefix needs --prefix.",
+  );
 }
 
 /** The two titles stand over the revisions at which each side's version was written. */
