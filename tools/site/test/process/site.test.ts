@@ -40,6 +40,9 @@ test("the manual builds without a dead link, and its pages are in the search ind
 /** What a reader types, and the page of docs/ that must come first. */
 const searches = {
   "disk full": "runbooks/space-low",
+  "database is full": "runbooks/alarm",
+  "deleted keys by accident": "undo",
+  "backup now": "backup-and-disaster",
   "rate limit": "noisy-clients",
   "encrypt backups": "backup-protection",
   "point in time": "restore",
