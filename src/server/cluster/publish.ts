@@ -96,8 +96,7 @@ export class Publisher {
     this.#deps.propose(rpcpb.newInternalRaftRequest({ clusterMemberAttrSet }), (error) => {
       if (error?.code === "RequestTooManyRequests") this.#forgetAttempt();
       if (error !== undefined || this.#isReady) return;
-      // The claim was for a new cluster, but etcd or an older release had published before.
-      if (identity && !this.#deps.meta().identity?.id) return this.#forgetAttempt();
+      if (identity && this.#needsAnotherClaim()) return this.#forgetAttempt();
       logger.info("published local member to cluster through raft", {
         "local-member-id": hexId(self),
       });
@@ -110,6 +109,16 @@ export class Publisher {
     const { identity, appliedIndex: index } = meta();
     const claim = claimOf(identity, newId, { index, hasServed: hasServed(cluster) });
     return { ...claim, isForced: options.forceNewCluster === true && claim.parentRevision > 0 };
+  }
+
+  /** A claim can lose against entries that the member had not yet applied. */
+  #needsAnotherClaim(): boolean {
+    const { meta, cluster, options } = this.#deps;
+    const { identity } = meta();
+    // The claim was for a new cluster, but etcd or an older release had published before.
+    if (!identity?.id) return true;
+    // The next forced start of a lone member would take the flag as left set, and keep the ID.
+    return identity.isForced && !options.forceNewCluster && cluster.members().length === 1;
   }
 
   /** On a leader, proposes the cluster version if none is set. */

@@ -14,12 +14,13 @@ function newPublisher(hasLeader = () => true) {
   const proposed: ((error: EtcdError | undefined) => void)[] = [];
   const timers: { readonly ms: number; readonly f: () => void; isOver: boolean }[] = [];
   const { clock, logger, faults } = memberPorts();
+  const cluster = emptyCluster();
+  const identity = quoinpb.newIdentity({ id: "agreed" });
   const publisher = new Publisher({
-    ...{ logger, faults, hasLeader },
+    ...{ logger, faults, hasLeader, cluster },
     self: memberId(1n),
     options: memberOptions("none"),
-    cluster: emptyCluster(),
-    meta: () => ({ appliedIndex: index(9), identity: quoinpb.newIdentity({ id: "agreed" }) }),
+    meta: () => ({ appliedIndex: index(9), identity }),
     newId: "new",
     clock: {
       ...clock,
@@ -33,7 +34,7 @@ function newPublisher(hasLeader = () => true) {
     },
     propose: (_, reply) => proposed.push(reply),
   });
-  return { publisher, proposed, timers };
+  return { publisher, proposed, timers, cluster, identity };
 }
 
 test("whenReady() calls back once the member is published, at once if it is", () => {
@@ -95,6 +96,19 @@ test("publish() does not pause after a proposal that the member itself refused",
       [500, false],
     ],
   );
+});
+
+test("a lone member is ready only once its record says that this start was not forced", () => {
+  const { publisher, proposed, cluster, identity } = newPublisher();
+  const self = { id: memberId(1n), name: "one", peerURLs: [], clientURLs: [], isLearner: false };
+  cluster.replace({ ...cluster.state(), members: [self] });
+  // The first claim loses against that of the last start, which was killed before it stored it.
+  for (const isForced of [true, false]) {
+    publisher.publish();
+    identity.isForced = isForced;
+    proposed.shift()!(undefined);
+    assert.equal(publisher.isReady, !isForced);
+  }
 });
 
 test("a restarted member is ready only once it has applied what it missed", async () => {
