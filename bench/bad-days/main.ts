@@ -5,11 +5,9 @@
 //
 // The exit code is 1 if Quoin is worse in a cell, or if a trial fails.
 
-import { type ChildProcess, execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { promisify } from "node:util";
 import { root } from "../../rigs/checkout.ts";
 import { obstacle } from "../../rigs/loop-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
@@ -31,6 +29,7 @@ import type { Outcome } from "./figures.ts";
 import { reportOf } from "./report.ts";
 import { rows as allRows, type Row, runsAlone, type Traffic } from "./rows.ts";
 import type { Trial } from "./stage.ts";
+import { runTrial } from "./trial-process.ts";
 
 const { values } = parseFlags({
   options: {
@@ -44,8 +43,6 @@ const { values } = parseFlags({
     out: { type: "string", default: join(root, ".out", "bench", "bad-days") },
   },
 });
-
-const trialTimeoutMs = 600_000;
 
 function numberOf(flag: string, text: string, most: number): number {
   const number = Number(text);
@@ -107,33 +104,11 @@ function keptOutcome(trial: Trial): Outcome | undefined {
   }
 }
 
-/** The running trials, and whether each waits for the others. */
-const waits = new Map<ChildProcess, boolean>();
-
-function note(child: ChildProcess, state: "waiting" | "ended"): void {
-  if (state === "ended") waits.delete(child);
-  else waits.set(child, true);
-  if (![...waits.values()].every(Boolean)) return;
-  for (const [turn, it] of [...waits.keys()].entries()) {
-    waits.set(it, false);
-    it.stdin?.write(`${turn}\n`);
-  }
-}
-
 /** Keeps the outcome, and returns the evidence or the failure. */
 async function measure(trial: Trial): Promise<string> {
   mkdirSync(trial.folder, { recursive: true });
-  const command = [process.execPath, join(import.meta.dirname, "trial.ts"), JSON.stringify(trial)];
   try {
-    // SIGTERM lets the trial end its members, however this process ends.
-    const running = promisify(execFile)("setpriv", ["--pdeathsig", "TERM", ...command], {
-      timeout: trialTimeoutMs,
-    });
-    const { child } = running;
-    waits.set(child, false);
-    child.stdout?.on("data", (text: string) => text === "waiting\n" && note(child, "waiting"));
-    const { stdout } = await running.finally(() => note(child, "ended"));
-    const outcome: Outcome = JSON.parse(stdout.slice(stdout.indexOf("{")));
+    const outcome = await runTrial(trial);
     writeFileSync(
       outcomeFile(trial),
       JSON.stringify({ ...outcome, conditions: conditionsOf(trial) }, undefined, 2),

@@ -2,16 +2,14 @@
 // The trial itself checks that each kind of client works, and that no put escapes the slow syncs.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "../../../rigs/checkout.ts";
 import { obstacle } from "../../../rigs/loop-disk.ts";
 import { etcd, programNamed, toolFolder } from "../../../rigs/members/member.ts";
 import { obstacle as lacksCompiler } from "../../../rigs/slow-disk.ts";
-import type { Outcome } from "../../bad-days/figures.ts";
 import { rows } from "../../bad-days/rows.ts";
 import type { Trial } from "../../bad-days/stage.ts";
+import { runTrial } from "../../bad-days/trial-process.ts";
 import { temporaryFolder } from "../../processes.ts";
 
 const skip = obstacle() || lacksCompiler() || (etcd() === undefined && "needs Go");
@@ -27,8 +25,7 @@ for (const store of ["quoin", "etcd"]) {
       tool: join(toolFolder("bench")!, "bench"),
       folder: temporaryFolder(stack),
     };
-    const args = [join(root, "bench/bad-days/trial.ts"), JSON.stringify(trial)];
-    const outcome: Outcome = JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
+    const outcome = await runTrial(trial);
     assert.deepEqual(Object.keys(outcome.counts), traffic.kinds);
     assert.match(outcome.evidence, /delayed syncs: [1-9]/);
   });
