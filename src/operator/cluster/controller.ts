@@ -169,7 +169,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const api = isMixed(cluster) ? context.api : wait.api;
     const observation = await observe(cluster, { ...context, api, nodes: this.#nodes }, secrets);
     if ("lost" in observation) return undefined;
-    const planContext = this.#planContext(observation);
+    const planContext = await this.#planContext(observation, signal);
     const decided = plan(observation.observed, planContext);
     if (decided.step !== undefined) return undefined;
     if (!isIdle(decided) && mayCompare(observation.observed)) return undefined;
@@ -212,8 +212,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const observation = await observe(cluster, context);
     if ("lost" in observation)
       return this.#restoreLatches(cluster, observation.lost, logger, signal);
-    const platform = await this.#options.platform.latchesFor(cluster, signal);
-    const planContext = { ...this.#planContext(observation), platform };
+    const planContext = await this.#planContext(observation, signal);
     const decided = await planAroundOverrides(observation.observed, planContext, api, signal);
     memory.hashes.isNeeded = decided.needsHashes === true;
     const { step } = decided;
@@ -284,11 +283,13 @@ export class ClusterController implements KindController<EtcdCluster> {
     return { api, reader, etcd, clock, signal, confinement, ...(endpointOf ? { endpointOf } : {}) };
   }
 
-  #planContext({ observed }: Observation): PlanContext {
+  async #planContext({ observed }: Observation, signal: AbortSignal): Promise<PlanContext> {
     const { defaultImage, defaultTls } = this.#options;
+    const platform = await this.#options.platform.latchesFor(observed.cluster, signal);
     const now = timeText(this.#options.clock.wallMs());
     const seen = this.#memory(observed.cluster).lastAnswers.record(observed, now);
-    return { defaultImage, defaultTls, now, fresh: this.#fresh(observed.cluster), ...seen };
+    const fresh = this.#fresh(observed.cluster);
+    return { defaultImage, defaultTls, platform, now, fresh, ...seen };
   }
 
   /** Undefined if the definition keeps `latches`. Otherwise the reconcile has to end without a write. */

@@ -133,9 +133,10 @@ test("on OpenShift no pod names ids, also of a cluster that was refused before",
   {
     await using _fixed = operator("--pod-ids=Fixed");
     await create("project");
+    // Once the status says so, only the next operator's own setting calls for a step.
     await until("the seed's pod to be refused", async () => {
-      const events = await api.list(resources.events, { namespace: "project" });
-      return JSON.stringify(events).includes("outside the range");
+      const { status } = await clusterIn("project");
+      return status?.problems?.some(({ message }) => message.includes("outside the range"));
     });
   }
   await using _operator = operator();
