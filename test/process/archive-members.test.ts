@@ -14,6 +14,7 @@ import {
 } from "../../rigs/members/member.ts";
 import { fillDisk, membersOnDisks, putRandom } from "../../rigs/members/small-disks.ts";
 import { until } from "../../rigs/until.ts";
+import { probe } from "../../src/backup/cluster/log.ts";
 import { ArchiveClient } from "../../src/client/archive/index.ts";
 import { Client } from "../../src/client/index.ts";
 import { Archiver, archivedWrites, storeIn } from "./archiver-rig.ts";
@@ -52,7 +53,13 @@ test("one history lasts from the first upgraded leader, through old leaders and 
     () => second.lead(members),
     () => replace(first),
     () => replace(second),
-    () => replace(first, old),
+    async () => {
+      // The archiver spreads the hold every 2 s. Without any holder, a history must not continue.
+      await until("a second holder", async () =>
+        (await probe(client, second.endpoint)).ancestry?.held.includes(history!),
+      );
+      await replace(first, old);
+    },
     () => replace(third),
     () => replace(first),
     () => first.lead(members),

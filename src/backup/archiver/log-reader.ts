@@ -216,7 +216,12 @@ export class LogReader {
     const holds = await this.#renewHolds(survey, writer);
     const isWhole = holds.isWhole && survey.silent.length === 0;
     if (holds.holders.length === 0) {
-      if (leader === undefined || holds.ofLeader === undefined) throw noLeader();
+      if (leader === undefined) throw noLeader();
+      if (holds.ofLeader === undefined) {
+        throw new Error(
+          `The leader at ${leader.endpoint} has not said whether it holds the archived log. If it runs etcd or a Quoin before 0.3, upgrade it.`,
+        );
+      }
       this.#awaitSilent(survey, isWhole);
       return causeOfLostHold(leader, holds.ofLeader, writer.stored);
     }
