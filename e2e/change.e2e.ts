@@ -174,8 +174,9 @@ test(
     const before = (await cluster.pods()).map((pod) => pod.metadata.uid);
     await using writers = new Writers(await cluster.access(), "fewer/");
     await cluster.patch({ replicas: 1, resources: { requests: { cpu: "1000" } } });
+    // Degraded has this reason earlier, while the surplus members still leave.
     const { status } = await cluster.statusShows("TemplateFailed", ({ conditions = [] }) =>
-      conditions.some((it) => it.reason === "TemplateFailed"),
+      conditions.some((it) => it.type === "Progressing" && it.reason === "TemplateFailed"),
     );
     assert.match(status?.failedTemplate?.message ?? "", /Insufficient cpu/);
     const left = await cluster.pods();
