@@ -28,7 +28,8 @@ const { values } = parseFlags({
   },
 });
 const seconds = positive("--seconds", values.seconds);
-const starts = positive("--starts", values.starts);
+const starts = Number(values.starts);
+if (!(starts >= 1)) refuse(`--starts must be 1 or more; it is ${values.starts}`);
 const measured = rows.filter((row) => row.ports === "tls" && row.clients === 1000);
 
 interface Pair {
