@@ -82,10 +82,20 @@ const budgets = [
     keys: 1,
     bytes: 200_000,
     writers: 64,
+    // The writes under way are 38 % of this quota. Through several members, they raise NOSPACE if
+    // one lags (src/server/space/DESIGN.md#limits). test/server/space/room.test.ts has several.
+    endpoints: 1,
   },
-  { name: "memory", flag: `--quoin-key-memory-bytes=${4 << 20}`, keys: 128, bytes: 1, writers: 8 },
+  {
+    name: "memory",
+    flag: `--quoin-key-memory-bytes=${4 << 20}`,
+    keys: 128,
+    bytes: 1,
+    writers: 8,
+    endpoints: 3,
+  },
 ];
-for (const { name, flag, keys, bytes, writers } of budgets) {
+for (const { name, flag, keys, bytes, writers, endpoints } of budgets) {
   test(`a tenant that overwrites without end does not use up the ${name} of the others`, async (t) => {
     await using cluster = await startCluster(3, [flag, "--election-timeout=5000"]);
     const { members } = cluster;
@@ -110,7 +120,7 @@ for (const { name, flag, keys, bytes, writers } of budgets) {
     const overwrite = async (_: unknown, i: number): Promise<void> => {
       while (counts.written < goal) {
         const isWritten = () =>
-          clients[i % 3]!.kv.txn({ success }).catch((error: unknown) => {
+          clients[i % endpoints]!.kv.txn({ success }).catch((error: unknown) => {
             if (!isEtcdError(error, "RequestTooManyRequests")) throw new Hopeless(String(error));
             counts.shed++;
             return counts.written >= goal;
