@@ -204,3 +204,17 @@ test("the table names a volume for the uncompressed size", async () => {
   );
   assert.deepEqual(formatListing(backups, "table").match(/\S+$/gm), ["VOLUME", "1Gi", "5Gi", "-"]);
 });
+
+test("backups of one second are listed in the order of their times", async () => {
+  const destination = new MemoryDestination();
+  const keys = ["ffffffff", "00000000"].map((unique, i) => {
+    const key = `${prefix}20260501T000000Z-${unique}.db`;
+    store(destination, madeManifest(`2026-05-01T00:00:00.${i}00Z`, { key }));
+    return key;
+  });
+  const { backups } = await listStorage({ kind: "list", output: "json" }, jobOn(destination));
+  assert.deepEqual(
+    backups.map(({ key }) => key),
+    keys,
+  );
+});

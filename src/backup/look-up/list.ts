@@ -17,6 +17,8 @@ import { sizesOf, volumeSizeFor } from "../sizes.ts";
 import { withHandovers } from "./handed-over.ts";
 import type { ListedArchive, ListedBackup } from "./list-result.ts";
 
+const folderOf = ({ key }: { readonly key: string }): string => key.slice(0, -baseName(key).length);
+
 export async function listStorage(
   { cluster }: ListJobOptions,
   job: Job,
@@ -26,10 +28,12 @@ export async function listStorage(
     job.logger.warn("deleted backups that the storage keeps are not listed", { problem }),
   );
   const stored = await readCatalog(job.destination, prefix, hidden);
-  const backups = stored
-    .filter(({ kind, isHidden }) => kind !== "deleting" || isHidden)
-    .map(listed);
-  const folders = stored.filter(hasManifest).map(({ key }) => key.slice(0, -baseName(key).length));
+  const byKey = stored.filter(({ kind, isHidden }) => kind !== "deleting" || isHidden).map(listed);
+  // A key has whole seconds and a random part, so it does not order the backups of one second.
+  const backups = [...Map.groupBy(byKey, folderOf).values()].flatMap((some) =>
+    some.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)),
+  );
+  const folders = stored.filter(hasManifest).map(folderOf);
   return {
     backups,
     archives: await listArchives(new Set(cluster ? [prefix] : folders), stored, job),
