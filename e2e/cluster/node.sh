@@ -125,7 +125,7 @@ K8S_BIN=${K8S_BIN:-$(cat "$state/k8s-bin" 2>/dev/null || true)}
 case $command in
   boot | runtime | agents | off | check) "$command" ;;
   # The test runner kills what a test file has started, but a node belongs to the cluster.
-  on) export TEST_MARK=spared && boot && runtime && agents ;;
+  on) export TEST_MARK=spared; boot; runtime; agents ;;
   exec) check && in_node "$node" "$@" ;;
   cut) ip link set "$(link_of "$node")" down ;;
   reconnect | mend) ip link set "$(link_of "$node")" up && for_each_family route_to_pods ;;
