@@ -29,7 +29,8 @@ const { values } = parseFlags({
 });
 const seconds = positive("--seconds", values.seconds);
 const starts = Number(values.starts);
-if (!(starts >= 1)) refuse(`--starts must be 1 or more; it is ${values.starts}`);
+if (!Number.isInteger(starts) || starts < 1)
+  refuse(`--starts must be a whole number, 1 or more; it is ${values.starts}`);
 const measured = rows.filter((row) => row.ports === "tls" && row.clients === 1000);
 
 interface Pair {
