@@ -35,8 +35,9 @@ export function execute(
       env: { ...process.env, ...env },
     };
     const child = execFile(program, args, options, (error, stdout, stderr) => {
-      if (error === null) resolve(stdout);
-      else reject(new CommandFailed(command, stderr || error.message));
+      if (error === null) return resolve(stdout);
+      const timeout = error.killed ? `timed out after ${commandMs / 1000} s\n` : "";
+      reject(new CommandFailed(command, timeout + (stderr || error.message)));
     });
     // A program that refuses its arguments does not read its input.
     child.stdin?.on("error", () => {});
