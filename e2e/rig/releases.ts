@@ -5,7 +5,10 @@ import { execute } from "./commands.ts";
 import { loadImage } from "./nodes.ts";
 import { installOperator } from "./operator.ts";
 
-/** Builds the commit's image and gives it to the nodes. Resolves to its reference. */
+/**
+ * Gives the commit's image to the nodes, and resolves to its reference. A missing image is built here,
+ * which is slow on a busy cluster. List a test's commits in tools/test-runner/e2e-files.ts.
+ */
 export async function loadRelease(commit: string): Promise<string> {
   const built = await execute(["bash", "e2e/cluster/images.sh", "commit", commit]);
   const [archive = "", reference = ""] = built.split("\n");

@@ -11,9 +11,12 @@ const ours = { TEST_MARK: "spared", RUN: "test", NODES: "3", OWNER: String(proce
 /**
  * Brings the cluster up. The returned variables are for the tests: KUBECONFIG, QUOIN_IMAGE (the
  * reference of the imported image), RUN (for e2e/cluster/node.sh), and PATH with kubectl, helm and the
- * real etcd, etcdctl and etcdutl in front. `moreTools` are built too.
+ * real etcd, etcdctl and etcdutl in front. `moreTools` and the images of `commits` are built first.
  */
-export async function startCluster(moreTools: readonly string[]): Promise<Record<string, string>> {
+export async function startCluster(
+  moreTools: readonly string[],
+  commits: readonly string[],
+): Promise<Record<string, string>> {
   say("e2e: building the image, starting three nodes");
   const [k8s, etcd, helm] = await buildTools([
     "k8s",
@@ -25,6 +28,7 @@ export async function startCluster(moreTools: readonly string[]): Promise<Record
   ]);
   const image = await output(["bash", "e2e/cluster/images.sh", "build"]);
   const [archive, reference] = image.split("\n") as [string, string];
+  for (const commit of commits) await output(["bash", "e2e/cluster/images.sh", "commit", commit]);
   const kubeconfig = await output(["bash", "e2e/cluster/up.sh"], { IMAGES: archive });
   return {
     KUBECONFIG: kubeconfig,

@@ -1,6 +1,7 @@
 // Which e2e files use the test cluster at the same time.
 
 import { basename } from "node:path";
+import { firstRelease, latestRelease, releaseBeforeQuotas } from "../../rigs/releases.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { runInOrder } from "./pool.ts";
 import type { Run } from "./stages.ts";
@@ -28,6 +29,15 @@ const rounds = [
   },
 ];
 
+/**
+ * The earlier commits that a file runs. Their images are built before the cluster starts, because a
+ * build beside busy pods can take longer than a test allows a command.
+ */
+const commitsByFile: Readonly<Record<string, readonly string[]>> = {
+  "e2e/hosting.e2e.ts": [releaseBeforeQuotas],
+  "e2e/upgrade.e2e.ts": [firstRelease, latestRelease],
+};
+
 const roundOf = (file: string): (typeof rounds)[number] | undefined =>
   rounds.find(({ names }) => names.split(/\s+/).includes(basename(file, ".e2e.ts")));
 
@@ -41,10 +51,9 @@ export async function runE2eFiles(files: string[], run: Run): Promise<void> {
   if (plan.every(({ jobs }) => jobs.length === 0)) return;
   const failedBefore = run.tally.counts.failed;
   try {
-    Object.assign(
-      process.env,
-      await startCluster(run.size === "all" ? ["registry", "flux-apply", "kubeadm"] : []),
-    );
+    const moreTools = run.size === "all" ? ["registry", "flux-apply", "kubeadm"] : [];
+    const commits = files.flatMap((file) => commitsByFile[file] ?? []);
+    Object.assign(process.env, await startCluster(moreTools, commits));
     for (const { round, jobs } of plan) {
       process.env["E2E_SIDE_BY_SIDE"] = String(round?.hasOwnOperator ?? false);
       if (round) jobs.sort((a, b) => b.seconds - a.seconds);
