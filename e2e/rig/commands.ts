@@ -35,9 +35,11 @@ export function execute(
       env: { ...process.env, ...env },
     };
     const child = execFile(program, args, options, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      const timeout = error.killed ? `timed out after ${commandMs / 1000} s\n` : "";
-      reject(new CommandFailed(command, timeout + (stderr || error.message)));
+      // A program may answer the timeout's SIGTERM with exit code 0.
+      const timedOut = (error ?? child).killed;
+      if (error === null && !timedOut) return resolve(stdout);
+      const timeout = timedOut ? `timed out after ${commandMs / 1000} s\n` : "";
+      reject(new CommandFailed(command, timeout + (stderr || error?.message || "")));
     });
     // A program that refuses its arguments does not read its input.
     child.stdin?.on("error", () => {});
