@@ -16,6 +16,7 @@ const ours = { TEST_MARK: "spared", RUN: "test", NODES: "3", OWNER: String(proce
 export async function startCluster(
   moreTools: readonly string[],
   commits: readonly string[],
+  signal: AbortSignal,
 ): Promise<Record<string, string>> {
   say("e2e: building the image, starting three nodes");
   const [k8s, etcd, helm] = await buildTools([
@@ -28,7 +29,12 @@ export async function startCluster(
   ]);
   const image = await output(["bash", "e2e/cluster/images.sh", "build"]);
   const [archive, reference] = image.split("\n") as [string, string];
-  for (const commit of commits) await output(["bash", "e2e/cluster/images.sh", "commit", commit]);
+  for (const commit of commits) {
+    // The build keeps the run's mark, so it ends with the run. If it fails, as in a shallow clone,
+    // only the tests that need the image fail.
+    await execute(["bash", "e2e/cluster/images.sh", "commit", commit], { RUN: ours.RUN }, true);
+    signal.throwIfAborted();
+  }
   const kubeconfig = await output(["bash", "e2e/cluster/up.sh"], { IMAGES: archive });
   return {
     KUBECONFIG: kubeconfig,

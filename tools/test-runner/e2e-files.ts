@@ -53,7 +53,7 @@ export async function runE2eFiles(files: string[], run: Run): Promise<void> {
   try {
     const moreTools = run.size === "all" ? ["registry", "flux-apply", "kubeadm"] : [];
     const commits = files.flatMap((file) => commitsByFile[file] ?? []);
-    Object.assign(process.env, await startCluster(moreTools, commits));
+    Object.assign(process.env, await startCluster(moreTools, commits, run.signal));
     for (const { round, jobs } of plan) {
       process.env["E2E_SIDE_BY_SIDE"] = String(round?.hasOwnOperator ?? false);
       if (round) jobs.sort((a, b) => b.seconds - a.seconds);
