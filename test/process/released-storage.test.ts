@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { lacksHistory, type Program, quoin, released } from "../../rigs/members/member.ts";
-import { releases } from "../../rigs/releases.ts";
+import { releaseBeforeIds, releases } from "../../rigs/releases.ts";
 import type { JobReport } from "../../src/backup/index.ts";
 import { tempDir } from "./backup-rig.ts";
 import { backupsOf, memberOf, reportOf } from "./command-line/rig.ts";
@@ -60,19 +60,24 @@ for (const commit of releases) {
     const assertLeft = async (...keys: string[]): Promise<void> =>
       assert.deepEqual((await backupsOf(site)).map(({ key }) => key).sort(), keys.sort());
 
-    await old.restores("a", `--key=${await old.save("a", 9)}`);
+    // With IDs, each restore begins a line, and the last backup of a replaced line stays for a week.
+    const hasIds = releases.indexOf(commit) > releases.indexOf(releaseBeforeIds);
+
+    const first = await old.save("a", 9);
+    await old.restores("a", `--key=${first}`);
     const last = await old.save("b", 9);
     await own.restores("b");
     const ours = await own.save("c", 1);
-    await assertLeft(last, ours);
+    await assertLeft(...(hasIds ? [first] : []), last, ours);
 
     // The first two releases restore only by key.
     await old.restores("c", releases.indexOf(commit) < 2 ? `--key=${ours}` : undefined);
     // Releases before 0.4 prune no backup that has an origin, because they do not know that field.
     if (releases.indexOf(commit) < 3) await reportOf(site, "delete", `--key=${ours} --lineage=l`);
-    await assertLeft(await old.save("d", 1));
+    const ofReplacedLines = hasIds ? [first, last, ours] : [];
+    await assertLeft(...ofReplacedLines, await old.save("d", 1));
     await site.member.stop();
     await own.start();
-    await assertLeft(await own.save("e", 1));
+    await assertLeft(...ofReplacedLines, await own.save("e", 1));
   });
 }
