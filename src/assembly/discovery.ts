@@ -32,15 +32,15 @@ function byRegistry(o: DiscoveryOptions, registry: RegistryConfig): Discovery {
     kind: "registry",
     join: async (self, own) => {
       const { token, requestTimeoutMs } = registry;
-      using client = openClient(registry);
+      using client = openClient(registry, o.config.fileOnly.registryServerName);
       return await joinRegistry({ ...o, client, token, requestTimeoutMs }, self, own);
     },
   };
 }
 
 /** Throws if a TLS file is unreadable or invalid. */
-function openClient(c: RegistryConfig): Client {
-  const tls = tlsOf(c);
+function openClient(c: RegistryConfig, serverName: string | undefined): Client {
+  const tls = tlsOf(c, serverName);
   return new Client({
     endpoints: c.endpoints,
     dialTimeoutMs: c.dialTimeoutMs,
@@ -53,10 +53,10 @@ function openClient(c: RegistryConfig): Client {
 }
 
 /**
- * As in clientv3's newTLSConfig, a TLS file, insecureSkipVerify or insecureTransport=false turns TLS
- * on.
+ * As in clientv3's newTLSConfig, a TLS file, a server name, insecureSkipVerify or
+ * insecureTransport=false turns TLS on.
  */
-function tlsOf(c: RegistryConfig): TlsOptions | undefined {
+function tlsOf(c: RegistryConfig, serverName: string | undefined): TlsOptions | undefined {
   const { certFile, keyFile, caFile, insecureSkipVerify } = c;
   if ((certFile === "") !== (keyFile === "")) {
     throw new Error(
@@ -65,10 +65,12 @@ function tlsOf(c: RegistryConfig): TlsOptions | undefined {
   }
   const [cert, key, ca] = [certFile, keyFile, caFile].map(read);
   if (cert !== undefined && key !== undefined) parseKeyPair([cert, key]);
-  const isAsked = cert !== undefined || ca !== undefined || insecureSkipVerify;
+  const isAsked =
+    cert !== undefined || ca !== undefined || serverName !== undefined || insecureSkipVerify;
   if (!isAsked && c.insecureTransport) return undefined;
   return {
     insecureSkipVerify,
+    ...(serverName === undefined ? {} : { serverName }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
     ...(ca === undefined ? {} : { ca }),

@@ -1,9 +1,9 @@
 // Builds docs/flags.md from the server's flag table.
 
-import { type FileSection, fileSections } from "../../src/server/config/config-file.ts";
 import { gateTable } from "../../src/server/config/feature-gates.ts";
+import { fileKeys, refusedKeys } from "../../src/server/config/file-keys.ts";
 import type { FlagType, ServerFlag } from "../../src/server/config/flag.ts";
-import { flagSections, renamedFlags } from "../../src/server/config/flag-table.ts";
+import { flagSections, flagTable, renamedFlags } from "../../src/server/config/flag-table.ts";
 import { obsoleteFlags } from "../../src/server/config/ignored-flags.ts";
 import { code, table } from "./markdown.ts";
 
@@ -66,9 +66,14 @@ export function flagsPage(): string {
     "Example: `--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=true`.",
     table(["Gate", "Default", "Description"], gates),
     "## Configuration file",
-    "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes. Unknown keys are ignored. A duration without a unit is in nanoseconds.",
-    "etcd's other keys work too. A dot stands for one level of nesting.",
-    table(["Key", "Flag"], nestedKeys(fileSections, "")),
+    "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes, in any letter case. A duration without a unit is in nanoseconds. An item of a list may contain commas. Each key that Quoin does not read is named in a warning.",
+    "These keys of etcd work too. A dot stands for one level of nesting. They override a key with the flag's name, but overriding a restriction of access stops the start.",
+    table(["Key", "Flag"], Object.entries(fileKeys).map(keyRow)),
+    "These keys restrict access, and Quoin does not read them. So a value stops the start.",
+    table(
+      ["Key", "Use instead"],
+      Object.entries(refusedKeys).map((row) => row.map(code)),
+    ),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
@@ -78,12 +83,8 @@ function flagRow({ name, type, initial, help, words }: ServerFlag): string[] {
   return [code(`--${name}`), values, code(initial), prose(help)];
 }
 
-function nestedKeys(section: FileSection, prefix: string): string[][] {
-  return Object.entries(section).flatMap(([key, value]) =>
-    typeof value === "string"
-      ? [[code(prefix + key), code(`--${value}`)]]
-      : nestedKeys(value, `${prefix}${key}.`),
-  );
+function keyRow([key, { name, help }]: [string, ServerFlag]): string[] {
+  return [code(key), flagTable.has(name) ? code(`--${name}`) : `None. ${help}`];
 }
 
 /** Marks flag names as code, and also words that Markdown would read as emphasis. */

@@ -22,6 +22,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/tracing/spans.test.ts", "quick"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],
+  ["test/compat/config/file-keys.test.ts", "ci"],
   ["test/compat/v2/tls.test.ts", "ci"],
   ["test/compat/**", "all"],
 

@@ -1,65 +1,23 @@
 /**
  * Reads --config-file: YAML or JSON whose keys are flag names. The file replaces all flags and
- * variables. As in etcd, durations are nanoseconds and unknown keys are ignored. Source: etcd
- * server/embed/config.go configFromFile.
+ * variables. As in etcd, durations are nanoseconds. No key with a value is dropped in silence: it
+ * sets a flag, logs a warning or stops the start. Source: etcd server/embed/config.go configFromFile.
  */
 import { parseAllDocuments, visit } from "yaml";
 import { messageOf } from "../../lib/caught.ts";
+import { fileKeys, refusedKeys, restrictions, singleNameKeys } from "./file-keys.ts";
+import { type FlagInput, type ServerFlag, textOf } from "./flag.ts";
 import { flagTable } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
-import { flagText, isMapping, isNull, Plain } from "./yaml-values.ts";
+import type { ConfigLogLine } from "./types.ts";
+import { flagInput, isMapping, isNull, isZero, Plain } from "./yaml-values.ts";
 
-/** Maps the keys of a nested section to flag names, or to further sections. */
-export interface FileSection {
-  readonly [key: string]: string | FileSection;
-}
-
-const security = (prefix: "" | "peer-", hostnames: string): FileSection => ({
-  "cert-file": `${prefix}cert-file`,
-  "key-file": `${prefix}key-file`,
-  "client-cert-file": `${prefix}client-cert-file`,
-  "client-key-file": `${prefix}client-key-file`,
-  "client-cert-auth": `${prefix}client-cert-auth`,
-  "trusted-ca-file": `${prefix}trusted-ca-file`,
-  "auto-tls": `${prefix}auto-tls`,
-  "allowed-hostname": hostnames,
-  ...(prefix === "" ? {} : { "allowed-cn": "peer-cert-allowed-cn" }),
-  ...(prefix === "" ? {} : { "skip-client-san-verification": "peer-skip-client-san-verification" }),
-});
-
-export const fileSections: FileSection = {
-  "experimental-snapshot-catch-up-entries": "experimental-snapshot-catchup-entries",
-  "client-transport-security": security("", "client-cert-allowed-hostname"),
-  "peer-transport-security": security("peer-", "peer-cert-allowed-hostname"),
-  "socket-options": {
-    "reuse-port": "socket-reuse-port",
-    "reuse-address": "socket-reuse-address",
-  },
-  "discovery-config": {
-    token: "discovery-token",
-    client: {
-      endpoints: "discovery-endpoints",
-      "dial-timeout": "discovery-dial-timeout",
-      "request-timeout": "discovery-request-timeout",
-      "keepalive-time": "discovery-keepalive-time",
-      "keepalive-timeout": "discovery-keepalive-timeout",
-      secure: {
-        cert: "discovery-cert",
-        key: "discovery-key",
-        cacert: "discovery-cacert",
-        "insecure-transport": "discovery-insecure-transport",
-        "insecure-skip-tls-verify": "discovery-insecure-skip-tls-verify",
-      },
-      auth: { username: "discovery-user", password: "discovery-password" },
-    },
-  },
-};
-
-/** etcd ignores these keys. Its sample file has a discovery-fallback that would cause a warning. */
-const notInFiles = new Set(["discovery-fallback", "config-file"]);
-
-/** Sets the flags in the file's text. Returns the first problem, or undefined. */
-export function readConfigFile(text: string, values: FlagValues): string | undefined {
+/** Sets the flags in the file's text, and adds warnings to `log`. Returns the first problem, or undefined. */
+export function readConfigFile(
+  text: string,
+  values: FlagValues,
+  log: ConfigLogLine[],
+): string | undefined {
   const control = text.split("\n").findIndex((line) => controls.test(line));
   if (control >= 0) {
     return `line ${control + 1} has a control character; save the file as UTF-8 text`;
@@ -74,7 +32,12 @@ export function readConfigFile(text: string, values: FlagValues): string | undef
   if (!isMapping(content)) {
     return "the configuration file must be a mapping of flags to values";
   }
-  return setAll(fileSections, "", content, values);
+  try {
+    setAll(entriesOf(content, ""), values, log);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /** Characters that YAML 1.1 forbids (section 5.1). UTF-16 without a byte order mark has many. */
@@ -104,49 +67,101 @@ function parseYaml(text: string): unknown {
   return document.toJS();
 }
 
-/** Sets keys in sorted order, as Go decodes them. If keys differ only in case, the last wins. */
-function setAll(
-  section: FileSection,
-  prefix: string,
-  content: object,
-  values: FlagValues,
-): string | undefined {
-  const entries = Object.entries(content).sort(([a], [b]) => (a < b ? -1 : 1));
-  for (const [key, value] of entries) {
-    const name = key.toLowerCase();
-    const within = Object.hasOwn(section, name) ? section[name] : undefined;
-    // Only top-level keys can be flag names.
-    const flag = within ?? (prefix === "" ? name : undefined);
-    if (flag === undefined) continue;
-    const problem =
-      typeof flag === "string"
-        ? set(flag, value, values)
-        : setSection(flag, `${prefix}${name}`, value, values);
-    if (problem !== undefined) return problem;
+/** Go matches keys by Unicode's case folding, in which the long s is an s. */
+const fold = (key: string): string => key.toLowerCase().replaceAll("\u017f", "s");
+
+const folded = <Value>(table: Readonly<Record<string, Value>>): ReadonlyMap<string, Value> =>
+  new Map(Object.entries(table).map(([key, value]) => [fold(key), value]));
+
+const rows = folded(fileKeys);
+const singleNames = folded(singleNameKeys);
+const replacements = folded(refusedKeys);
+
+/** Flags that a file cannot set, as in etcd 3.7. */
+const notInFiles = new Set(["discovery-fallback", "config-file"]);
+
+interface FileEntry {
+  /** As the file spells it, after its sections. */
+  readonly key: string;
+  /** The key in folded case. */
+  readonly name: string;
+  readonly value: unknown;
+}
+
+/** The keys that have a value, sorted as Go decodes them. Throws Error. */
+function entriesOf(section: object, prefix: string): FileEntry[] {
+  const sorted = Object.entries(section).sort(([a], [b]) => (a < b ? -1 : 1));
+  return sorted.flatMap(([word, value]) => {
+    if (isNull(value)) return [];
+    const key = prefix + word;
+    const name = fold(key);
+    const isSection = [...rows.keys()].some((it) => it.startsWith(`${name}.`));
+    if (!isSection) return [{ key, name, value }];
+    if (!isMapping(value)) throw new Error(`${key} must be a mapping`);
+    return entriesOf(value, `${key}.`);
+  });
+}
+
+/** Throws Error. */
+function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLogLine[]): void {
+  const warn = (key: string, reason: string): void => {
+    log.push({
+      level: "warn",
+      msg: "key of the configuration file has no effect",
+      fields: { key, reason },
+    });
+  };
+  const setBy = new Map<ServerFlag, { key: string; input: FlagInput }>();
+  // If a flag is given by its name and by its nested key, etcd reads only the latter. So that comes last.
+  const ordered = entries.toSorted((a, b) => Number(rows.has(a.name)) - Number(rows.has(b.name)));
+  for (const entry of ordered) {
+    const { key, name, value } = entry;
+    const replacement = replacements.get(name);
+    if (replacement !== undefined && !isZero(value)) {
+      throw new Error(
+        `${key} restricts access, but Quoin does not read it. Use ${replacement} instead`,
+      );
+    }
+    const spec = rows.get(name) ?? flagTable.get(name);
+    if (spec === undefined || spec.type === "obsolete" || notInFiles.has(name)) {
+      warn(key, "Quoin does not read this key.");
+      continue;
+    }
+    const input = inputOf(entry, spec);
+    const earlier = setBy.get(spec);
+    if (input === undefined || (input.length === 0 && earlier !== undefined)) continue;
+    if (
+      earlier !== undefined &&
+      values.isChanged(spec) &&
+      textOf(earlier.input) !== textOf(input)
+    ) {
+      if (restrictions.has(spec)) {
+        throw new Error(
+          `${earlier.key} and ${key} restrict access differently. Remove one of them`,
+        );
+      }
+      warn(earlier.key, `${key} overrides it.`);
+    }
+    const problem = values.set(spec, input);
+    if (problem !== undefined) throw invalid(key, problem);
+    setBy.set(spec, { key, input });
   }
-  return undefined;
 }
 
-function setSection(
-  section: FileSection,
-  name: string,
-  value: unknown,
-  values: FlagValues,
-): string | undefined {
-  if (isNull(value)) return undefined;
-  if (!isMapping(value)) return `${name} must be a mapping`;
-  return setAll(section, `${name}.`, value, values);
-}
-
-function set(name: string, value: unknown, values: FlagValues): string | undefined {
-  const spec = flagTable.get(name);
-  if (spec === undefined || spec.type === "obsolete" || notInFiles.has(name)) return undefined;
-  let problem: string | undefined;
+/** Undefined keeps the default. Throws Error. */
+function inputOf({ key, name, value }: FileEntry, spec: ServerFlag): FlagInput | undefined {
+  let input: FlagInput | undefined;
   try {
-    const text = flagText(value, spec.type);
-    if (text !== undefined) problem = values.set(spec, text);
+    input = flagInput(value, spec.type);
   } catch (error) {
-    problem = messageOf(error);
+    throw invalid(key, messageOf(error));
   }
-  return problem === undefined ? undefined : `invalid value for ${name} in the file: ${problem}`;
+  // In etcd, [""] refuses everyone who has a name. The default would admit them all.
+  if (input === undefined && restrictions.has(spec) && !isZero(value)) {
+    throw invalid(key, "its only name is empty. List the allowed names, or remove the key");
+  }
+  return typeof input === "string" && singleNames.has(name) ? [input] : input;
 }
+
+const invalid = (key: string, problem: string): Error =>
+  new Error(`invalid value for ${key} in the file: ${problem}`);

@@ -429,6 +429,17 @@ const quoin = {
   }),
 };
 
+/** Only --config-file can set these. As in etcd, they have no flag and no variable. */
+const fileOnly = {
+  clientAllowedCns: flag("client-transport-security.allowed-cn", "list", "", {
+    help: "If set, a client's certificate must have one of these common names.",
+  }),
+  registryServerName: flag("discovery-config.client.secure.server-name", "string", "", {
+    help: "If set, the discovery cluster's certificate must be valid for this host name.",
+    to: optional,
+  }),
+};
+
 /** The rows in the shape of the options: `flags.log.level` defines `options.log.level`. */
 export const flags = {
   ...member,
@@ -446,6 +457,7 @@ export const flags = {
   tracing,
   registry,
   srv,
+  fileOnly,
   ignored,
   unsupported,
 };

@@ -1,7 +1,7 @@
 /** Parses the text of each type of flag, and holds the values. */
 import { type MemberUrl, parseUrls } from "../../core/membership/index.ts";
 import { featureGates } from "./feature-gates.ts";
-import type { FlagType, FlagTypes, ServerFlag } from "./flag.ts";
+import { type FlagInput, type FlagType, type FlagTypes, type ServerFlag, textOf } from "./flag.ts";
 import { type FlagOptions, flags, flagTable } from "./flag-table.ts";
 import type { RenamedFlag } from "./renamed-flags.ts";
 import { checkedDuration, fail, ok, type Parsed, parseBool, parseInteger } from "./values.ts";
@@ -14,16 +14,16 @@ export class FlagValues {
   readonly #set = new Set<string>();
 
   constructor() {
-    for (const spec of flagTable.values()) {
+    for (const spec of [...flagTable.values(), ...Object.values(flags.fileOnly)]) {
       const initial = parseValue(spec, spec.initial, undefined);
       if (!initial.ok) throw new Error(`default of --${spec.name}: ${initial.error}`);
       this.#values.set(spec.name, initial.value);
     }
   }
 
-  /** Sets a flag from text. Returns the parse error, or undefined. */
-  set(spec: ServerFlag, text: string): string | undefined {
-    const parsed = parseValue(spec, text, this.#values.get(spec.name));
+  /** Sets a flag. Returns the parse error, or undefined. */
+  set(spec: ServerFlag, input: FlagInput): string | undefined {
+    const parsed = parseValue(spec, input, this.#values.get(spec.name));
     if (!parsed.ok) return parsed.error;
     this.#values.set(spec.name, parsed.value);
     this.#set.add(spec.name);
@@ -83,7 +83,9 @@ function printable(value: unknown): string {
 }
 
 /** Parses a flag's text as etcd does. The error is the part of Go's message after the colon. */
-function parseValue(spec: ServerFlag, text: string, current: Value | undefined): Parsed<Value> {
+function parseValue(spec: ServerFlag, input: FlagInput, current: Value | undefined): Parsed<Value> {
+  const text = textOf(input);
+  const items = typeof input === "string" ? input.split(",") : input;
   const words = spec.words ?? [];
   switch (spec.type) {
     case "string":
@@ -113,9 +115,9 @@ function parseValue(spec: ServerFlag, text: string, current: Value | undefined):
     case "origins":
       return text === "" || words.includes(text) ? ok(current ?? []) : uniqueUrls(text);
     case "set":
-      return ok(text === "" && current === undefined ? [] : [...new Set(text.split(","))].sort());
+      return ok(text === "" && current === undefined ? [] : [...new Set(items)].sort());
     case "list":
-      return ok(text === "" && current === undefined ? [] : text.split(","));
+      return ok(text === "" && current === undefined ? [] : items);
     case "choice":
       return words.includes(text) ? ok(text) : fail("invalid value");
     case "choices": {

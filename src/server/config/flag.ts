@@ -29,6 +29,12 @@ export interface FlagTypes {
 
 export type FlagType = keyof FlagTypes;
 
+/** Text as on the command line, or the items of a list in a file, which may contain commas. */
+export type FlagInput = string | readonly string[];
+
+export const textOf = (input: FlagInput): string =>
+  typeof input === "string" ? input : input.join(",");
+
 export interface ServerFlag<Option = unknown> {
   readonly name: string;
   readonly type: FlagType;

@@ -47,7 +47,7 @@ export function parseServerConfig(
   if (path !== "") {
     // The file replaces all other flags.
     values = new FlagValues();
-    const problem = fromFile(path, readFile, values);
+    const problem = fromFile(path, readFile, values, log);
     if (problem !== undefined) return refuse(log, problem);
     const msg =
       "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided";
@@ -89,6 +89,7 @@ function fromFile(
   path: string,
   readFile: (path: string) => string,
   values: FlagValues,
+  log: ConfigLogLine[],
 ): string | undefined {
   let text: string;
   try {
@@ -97,7 +98,7 @@ function fromFile(
     const { code, message } = error as NodeJS.ErrnoException;
     return code === "ENOENT" ? `open ${path}: no such file or directory` : `${path}: ${message}`;
   }
-  const problem = readConfigFile(text, values);
+  const problem = readConfigFile(text, values, log);
   return problem === undefined ? undefined : `${path}: ${problem}`;
 }
 

@@ -13,7 +13,7 @@ export function clientTlsConfig(options: FlagOptions): TlsConfig | undefined {
     ...shared(options),
     clientCertFile: options.ignored.clientCertFile || undefined,
     clientKeyFile: options.ignored.clientKeyFile || undefined,
-    allowedCns: [],
+    allowedCns: options.fileOnly.clientAllowedCns,
     skipClientSanVerify: false,
   });
 }

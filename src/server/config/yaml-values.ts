@@ -2,7 +2,7 @@
  * Converts YAML values into flag text, following YAML 1.1 as go-yaml does for etcd. The meaning of
  * an unquoted word depends on the flag: `01` is a name or a number, and `on` is text or true.
  */
-import type { FlagType } from "./flag.ts";
+import { type FlagInput, type FlagType, textOf } from "./flag.ts";
 import { parseInteger } from "./values.ts";
 
 /** The source text of an unquoted scalar. */
@@ -29,18 +29,23 @@ export const isNull = (value: unknown): boolean =>
 export const isMapping = (value: unknown): value is object =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Plain);
 
-/** The value as command-line text, or undefined to keep the default. Throws Error. */
-export function flagText(value: unknown, type: FlagType): string | undefined {
-  if (isNull(value)) return undefined;
-  if (value instanceof Plain) return plainText(value.source, type);
-  const text = typeof value === "string" ? value : listText(value);
-  return text === "" && emptyIsDefault.has(type) ? undefined : text;
+/** Whether the value is false, 0 or empty, which in Go is the same as leaving the key out. */
+export function isZero(value: unknown): boolean {
+  if (value instanceof Plain) return /^(0|false)$/i.test(plainText(value.source, "bool"));
+  return typeof value === "string" ? value === "" : Object.keys(value ?? {}).length === 0;
 }
 
-function listText(value: unknown): string {
+/** What to set the flag to, or undefined to keep the default. Throws Error. */
+export function flagInput(value: unknown, type: FlagType): FlagInput | undefined {
+  if (value instanceof Plain) return plainText(value.source, type);
+  const input = typeof value === "string" ? value : itemsOf(value);
+  return textOf(input) === "" && emptyIsDefault.has(type) ? undefined : input;
+}
+
+function itemsOf(value: unknown): string[] {
   const words = Array.isArray(value) ? value : [undefined];
   const texts = words.map((word) => (word instanceof Plain ? word.source : word));
-  if (texts.every((text) => typeof text === "string")) return texts.join(",");
+  if (texts.every((text) => typeof text === "string")) return texts;
   throw new Error("expected a single value or a list of values");
 }
 

@@ -183,3 +183,50 @@ test("what is no mapping of flags is refused with the file's name", () => {
   assert.equal(read("# nothing\n").name, "default");
   assert.equal(read("constructor: {a: 1}\n__proto__: 1").name, "default");
 });
+
+/** The keys that are named in warnings. */
+function warnedOf(text: string): unknown[] {
+  const { log } = parseServerConfig(["--config-file=f"], {}, undefined, () => text);
+  return log.flatMap(({ fields }) => fields["key"] ?? []);
+}
+
+test("allowed client names are read under each of their keys, and keep their commas", () => {
+  for (const text of [
+    "client-transport-security: {allowed-cn: ['Shop, Inc.']}",
+    "CLIENT-TRAN\u017fPORT-security: {Allowed-CN: ['Shop, Inc.']}",
+    "clienttlsinfo: {AllowedCN: 'Shop, Inc.'}\nclient-transport-security: {allowed-cn: []}",
+  ]) {
+    assert.deepEqual(read(text).clientTls?.allowedCns, ["Shop, Inc."], text);
+  }
+  assert.deepEqual(read("log-outputs: ['/a,b']").log.outputs, ["/a,b"]);
+  assert.deepEqual(read("peer-cert-allowed-cn: a,b").peerTls?.allowedCns, ["a", "b"]);
+});
+
+test("a key with a value that is not read is named in a warning", () => {
+  const text = "Nmae: a\nempty:\nname: a\nsocket-options: {name: b}\nvv: true";
+  assert.deepEqual(warnedOf(text), ["Nmae", "socket-options.name", "vv"]);
+});
+
+test("a nested key overrides the flag's name, but an empty value overrides nothing", () => {
+  const both = "key-file: /a\nclient-transport-security: {key-file: /b}";
+  assert.equal(read(both).clientTls?.keyFile, "/b");
+  assert.deepEqual(warnedOf(both), ["key-file"]);
+  for (const [outer, inner] of [
+    ["''", "/ca"],
+    ["/ca", "''"],
+    ["/ca", "/ca"],
+  ]) {
+    const text = `trusted-ca-file: ${outer}\nclient-transport-security: {trusted-ca-file: ${inner}}`;
+    assert.equal(read(text).clientTls?.trustedCaFile, "/ca", text);
+  }
+});
+
+test("a restriction that would be dropped stops the start", () => {
+  assert.match(refusal("PeerTLSInfo: {CipherSuites: [49199]}"), /CipherSuites .* cipher-suites/);
+  assert.match(refusal("peer-transport-security: {allowed-cn: ['']}"), /allowed-cn .*empty/);
+  const both = "PeerTLSInfo: {AllowedCN: a}\npeer-transport-security: {allowed-cn: [b]}";
+  assert.match(refusal(both), /AllowedCN and .*allowed-cn/);
+  const unset =
+    "PeerTLSInfo: {CipherSuites: [], MinVersion: 0, ClientCertAuth: no, ServerName: ''}";
+  assert.equal(read(unset).peerTls, undefined);
+});
