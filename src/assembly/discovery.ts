@@ -4,7 +4,6 @@ import { lookup, resolveSrv } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { Client, type TlsOptions } from "../client/index.ts";
 import { findBySrv, joinRegistry, type SrvResolver } from "../discovery/index.ts";
-import { readPem } from "../lib/secrets/pem.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RegistryConfig, ServerConfig, SrvConfig } from "../server/config/index.ts";
 import type { Discovery } from "../server/index.ts";
@@ -80,7 +79,7 @@ function tlsOf(c: RegistryConfig, serverName: string | undefined): TlsOptions | 
 function read(path: string): Buffer | undefined {
   if (path === "") return undefined;
   try {
-    return readPem(readFileSync(path));
+    return readFileSync(path);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const what = code === "ENOENT" ? `open ${path}: no such file or directory` : message;

@@ -1,15 +1,23 @@
 /** Parses endpoints and connects to them, with clientv3's rules for TLS. */
 import type { Socket } from "node:net";
-import type { SecureContext } from "node:tls";
 import { dialLookup } from "../dns/index.ts";
 import { explainDial } from "../lib/network/connection-failure.ts";
-import { checkKeyPair } from "../lib/secrets/pem.ts";
+import { normalizePem } from "../lib/secrets/pem.ts";
 import { type Connect, DialFailure } from "../rpc/client/index.ts";
+import {
+  Authorities,
+  connectTls,
+  type DialOptions,
+  hostProblem,
+  isAddress,
+  loadKeyPair,
+  serverNameOf,
+} from "../trust/index.ts";
 import { type FindProxy, openTunnel } from "./proxy.ts";
 
 // An import would also load each module's lazy parts. TLS is loaded on first use, because loading
 // it costs more than a short command's own work.
-const { connect, isIPv4, isIPv6 } = process.getBuiltinModule("node:net");
+const { connect, isIPv6 } = process.getBuiltinModule("node:net");
 const tls = () => process.getBuiltinModule("node:tls");
 const crypto = () => process.getBuiltinModule("node:crypto");
 
@@ -52,10 +60,6 @@ export function parseEndpoint(endpoint: string): EndpointParts {
   return { target, secure, serverName: hostOf(target) };
 }
 
-/** Node's IPv6 pattern takes milliseconds to compile, so it is used only for text with two colons. */
-const isAddress = (text: string): boolean =>
-  isIPv4(text) || (text.indexOf(":") !== text.lastIndexOf(":") && isIPv6(text));
-
 /** Removes the port. A bare IPv6 address is returned unchanged. */
 function hostOf(target: string): string {
   const bracketed = /^\[(.*)\](:\d*)?$/.exec(target);
@@ -83,7 +87,7 @@ export function dialer(
   const proxy = "path" in where ? undefined : findProxy(where.host, where.port);
   const name = options?.serverName ?? parts.serverName;
   const authority = parts.target.replace(/^unix:/, "");
-  const context = isSecure ? secureContext(options) : undefined;
+  const secure = isSecure ? dialOptions(options ?? {}, name) : undefined;
   return {
     isSecure,
     authority: authority.includes("/") ? "localhost" : authority,
@@ -95,8 +99,8 @@ export function dialer(
       socket.once("error", fail);
       let secured: Socket | undefined;
       const begin = (): void => {
-        if (context === undefined) done(socket);
-        else secured = startTls(socket, context, name, protocol, options, done);
+        if (secure === undefined) done(socket);
+        else secured = startTls({ ...secure, socket, ALPNProtocols: [protocol] }, done);
       };
       socket.once("connect", () => {
         socket.off("error", fail);
@@ -124,41 +128,33 @@ function addressOf(target: string): { path: string } | { host: string; port: num
   return { host: hostOf(target), port: isBare ? 443 : Number(port) };
 }
 
-function secureContext(options: TlsOptions | undefined): SecureContext {
-  const { ca, cert, key, insecureSkipVerify } = options ?? {};
-  if (cert !== undefined && key !== undefined) {
-    checkKeyPair(Buffer.from(cert), Buffer.from(key), crypto());
-  }
+function dialOptions({ ca, cert, key, insecureSkipVerify }: TlsOptions, name: string): DialOptions {
   // Node 20 cannot list the system's roots. It then trusts the roots that are built into it.
-  const trusted = ca ?? (insecureSkipVerify ? [] : tls().getCACertificates?.("system"));
-  return tls().createSecureContext({
-    ca: trusted instanceof Uint8Array ? Buffer.from(trusted) : trusted,
-    // Go also trusts a given certificate that is not a root.
-    allowPartialTrustChain: true,
-    ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),
-    ...(key === undefined ? {} : { key: Buffer.from(key) }),
-  });
+  const systemRoots = () => (insecureSkipVerify ? [] : tls().getCACertificates?.("system"));
+  const trusted = ca === undefined ? systemRoots() : [normalizePem(ca)];
+  return {
+    secureContext: tls().createSecureContext({
+      ca: trusted,
+      // Go also trusts a given certificate that is not a root.
+      allowPartialTrustChain: true,
+      ...(cert && key && loadKeyPair(Buffer.from(cert), Buffer.from(key))),
+    }),
+    authorities: new Authorities(() => trusted ?? tls().rootCertificates),
+    servername: serverNameOf(name),
+    rejectUnauthorized: insecureSkipVerify !== true,
+    checkServerIdentity: (_, shown) => hostProblem(new (crypto().X509Certificate)(shown.raw), name),
+  };
 }
 
 /** A server without TLS usually closes the connection during the handshake. */
 const closedInHandshake =
   "the server closed the connection in the TLS handshake; if it does not use TLS, connect with http://";
 
-function startTls(
-  socket: Socket,
-  context: SecureContext,
-  name: string,
-  protocol: string,
-  options: TlsOptions | undefined,
-  done: (outcome: Socket | Error) => void,
-): Socket {
-  const secured = tls().connect({
-    socket,
-    secureContext: context,
-    servername: isAddress(name) ? "" : name,
-    ALPNProtocols: [protocol],
-    rejectUnauthorized: options?.insecureSkipVerify !== true,
-    checkServerIdentity: (_, shown) => identityProblem(name, shown.raw),
+function startTls(options: DialOptions, done: (outcome: Socket | Error) => void): Socket {
+  const secured = connectTls(options, () => {
+    secured.off("close", onClose);
+    secured.off("error", fail);
+    done(secured);
   });
   const onClose = (): void => fail(new Error(closedInHandshake));
   const fail = (error: Error): void => {
@@ -169,22 +165,5 @@ function startTls(
   };
   secured.once("error", fail);
   secured.once("close", onClose);
-  secured.once("secureConnect", () => {
-    secured.off("close", onClose);
-    secured.off("error", fail);
-    done(secured);
-  });
   return secured;
-}
-
-/** Go's VerifyHostname: alternative names only, never the CN. */
-function identityProblem(name: string, raw: Buffer): Error | undefined {
-  const cert = new (crypto().X509Certificate)(raw);
-  const isGood = isAddress(name)
-    ? cert.checkIP(name)
-    : cert.checkHost(name, { subject: "never", partialWildcards: false });
-  if (isGood !== undefined) return undefined;
-  const names = (cert.subjectAltName ?? "").replace(/(DNS|IP Address):/g, "");
-  const problem = `certificate is ${names === "" ? "not valid for any names" : `valid for ${names}`}`;
-  return new Error(`tls: failed to verify certificate: x509: ${problem}, not ${name}`);
 }

@@ -3,7 +3,7 @@
 import { badArgs, type Flags } from "../cli/index.ts";
 import type { TlsOptions } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { checkKeyPair, readPem } from "../lib/secrets/pem.ts";
+import { type KeyPair, loadKeyPair } from "../trust/index.ts";
 
 /**
  * Reads the global TLS flags, or make-mirror's `--dest-*`. Returns undefined if no flag asks for
@@ -24,19 +24,19 @@ export function readTlsFiles(certFile: string, keyFile: string, caFile: string):
     throw badArgs(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
   }
   const [cert, key, ca] = [certFile, keyFile, caFile].map(read);
-  checkPair(cert, key);
   return {
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
+    ...(cert && key && checkedPair(cert, key)),
     ...(ca === undefined ? {} : { ca }),
   };
 }
 
 /** Checked before connecting, so that a mismatch is reported as a bad argument. */
-function checkPair(cert: Buffer | undefined, key: Buffer | undefined): void {
-  if (cert === undefined || key === undefined) return;
+function checkedPair(cert: Buffer, key: Buffer): KeyPair {
   try {
-    checkKeyPair(cert, key, process.getBuiltinModule("node:crypto"));
+    const pair = loadKeyPair(cert, key);
+    // OpenSSL refuses more, such as a weak or damaged intermediate.
+    process.getBuiltinModule("node:tls").createSecureContext({ ...pair, ca: [] });
+    return pair;
   } catch (error) {
     const message = messageOf(error);
     throw badArgs(message.startsWith("tls: ") ? message : `tls: ${message}`);
@@ -54,7 +54,7 @@ function pathOf(flags: Flags, name: string): string {
 function read(path: string | undefined): Buffer | undefined {
   if (path === undefined || path === "") return undefined;
   try {
-    return readPem(process.getBuiltinModule("node:fs").readFileSync(path));
+    return process.getBuiltinModule("node:fs").readFileSync(path);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw badArgs(code === "ENOENT" ? `open ${path}: no such file or directory` : message);

@@ -7,7 +7,7 @@ import {
   type IncomingMessage,
   request,
 } from "node:http";
-import { request as requestSecurely, Agent as SecureAgent } from "node:https";
+import { request as requestSecurely, type Agent as SecureAgent } from "node:https";
 import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { ClusterId } from "../core/types.ts";
@@ -15,6 +15,7 @@ import { clusterId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
 import { type Cancel, type Clock, readAll } from "../ports/index.ts";
 import type { TlsContexts } from "../tls/index.ts";
+import { pemDialOptions, verifyingAgent } from "../trust/index.ts";
 import { withKnownAddresses } from "./known-addresses.ts";
 import { targetOf } from "./peer-url.ts";
 
@@ -185,7 +186,7 @@ export class PeerAgents {
     for (const [other, { sockets, freeSockets }] of this.#secure) {
       if (Object.keys({ ...sockets, ...freeSockets }).length === 0) this.#secure.delete(other);
     }
-    const agent = new SecureAgent({
+    const agent = verifyingAgent({
       ...this.#kept,
       ...(checkServerIdentity && { checkServerIdentity }),
       // No session resumption, so that the peer always sees the current certificate.
@@ -221,10 +222,9 @@ export function startRequest(url: string, path: string, start: RequestStart): Cl
   const from = { lookup, ...(localAddress && { localAddress, family: isIP(localAddress) }) };
   const common = { method, headers, path, ...options, ...from };
   if (!secure) return request({ ...common, agent: agents?.plain ?? false });
-  // Node throws if the server name is an IP address.
-  const shown = tls?.dialOptions(name) ?? { servername: isIP(name) === 0 ? name : "" };
+  const shown = tls?.dialOptions(name) ?? pemDialOptions({}, name);
   const trust = start.trustAnyone === true ? { rejectUnauthorized: false } : {};
-  const agent = agents?.secure(name, shown) ?? false;
+  const agent = agents?.secure(name, shown) ?? verifyingAgent();
   return requestSecurely({ ...common, ...shown, ...trust, agent });
 }
 

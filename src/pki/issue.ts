@@ -42,6 +42,7 @@ import {
   Validity,
   Version,
 } from "@peculiar/asn1-x509";
+import { encodePem, normalizePem } from "../lib/secrets/pem.ts";
 
 /** A certificate and its private key (PKCS #8), both PEM. */
 export interface Issued {
@@ -95,8 +96,8 @@ export function makeAuthority(order: Validities & { readonly commonName: string 
 
 /** Issues a leaf, which may outlive `authority`. Throws if the CA's key or certificate is bad. */
 export function issueLeaf(authority: Authority, order: LeafOrder): Issued {
-  const signer = createPrivateKey(authority.key);
-  const issuer = new X509Certificate(authority.cert);
+  const signer = createPrivateKey(normalizePem(authority.key));
+  const issuer = new X509Certificate(normalizePem(authority.cert));
   const parsed = AsnConvert.parse(issuer.raw, Certificate);
   // Other tools derive a CA's key id in other ways, and OpenSSL refuses a leaf that names another.
   const stated = parsed.tbsCertificate.extensions?.find(
@@ -243,9 +244,5 @@ function extension(extnID: string, value: object, critical = false): Extension {
 const buffer = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
 
 function pem(der: Uint8Array): string {
-  const lines =
-    Buffer.from(der)
-      .toString("base64")
-      .match(/.{1,64}/g) ?? [];
-  return `-----BEGIN CERTIFICATE-----\n${lines.join("\n")}\n-----END CERTIFICATE-----\n`;
+  return encodePem({ label: "CERTIFICATE", bytes: Buffer.from(der) });
 }

@@ -2,6 +2,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import { Certificate, id_ce_subjectAltName, SubjectAlternativeName } from "@peculiar/asn1-x509";
+import { certificatesIn, normalizePem } from "../lib/secrets/pem.ts";
+import { allowsUsage as certificateAllows, maySign } from "../trust/index.ts";
 
 export interface CertificateFacts {
   /** Empty when it has none. */
@@ -17,9 +19,11 @@ export interface CertificateFacts {
 
 const commonNameType = "2.5.4.3";
 
+const firstOf = (pem: string): X509Certificate => new X509Certificate(normalizePem(pem));
+
 /** The facts of the first certificate in `pem`. Throws when there is none that can be read. */
 export function readCertificate(pem: string): CertificateFacts {
-  const read = new X509Certificate(pem);
+  const read = firstOf(pem);
   const { tbsCertificate } = AsnConvert.parse(read.raw, Certificate);
   const name = tbsCertificate.subject.flatMap((rdn) => [...rdn]);
   const names = tbsCertificate.extensions?.find((e) => e.extnID === id_ce_subjectAltName);
@@ -37,10 +41,7 @@ export function readCertificate(pem: string): CertificateFacts {
 }
 
 /** Every certificate of a PEM bundle, each as PEM with one newline at its end; other text is left out. */
-export function splitBundle(pem: string): string[] {
-  const block = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
-  return [...pem.matchAll(block)].map(([text]) => `${text}\n`);
-}
+export const splitBundle = (pem: string): string[] => certificatesIn(pem);
 
 /** One bundle with the certificates of all, each once, in the order of their first appearance. */
 export const joinBundles = (...bundles: readonly string[]): string =>
@@ -48,10 +49,13 @@ export const joinBundles = (...bundles: readonly string[]): string =>
 
 /** Whether one of the authorities in `bundle` signed the first certificate of `pem`. Throws when one cannot be read. */
 export function isIssuedBy(pem: string, bundle: string): boolean {
-  const leaf = new X509Certificate(pem);
+  const leaf = firstOf(pem);
   return splitBundle(bundle).some((text) => {
     const authority = new X509Certificate(text);
-    return leaf.checkIssued(authority) && leaf.verify(authority.publicKey);
+    // OpenSSL also compares key IDs and serial numbers. Go needs only the name.
+    const isNamed =
+      leaf.checkIssued(authority) || (leaf.issuer === authority.subject && maySign(authority));
+    return isNamed && leaf.verify(authority.publicKey);
   });
 }
 
@@ -68,15 +72,12 @@ export function isTrustedBy(pem: string, bundle: string): boolean {
   return isTrustedBy([issuer, ...rest.filter((other) => other !== issuer)].join(""), bundle);
 }
 
-const usageIds = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
-
-/** A certificate without extended key usages allows all (RFC 5280 4.2.1.12). Throws when it cannot be read. */
+/** Whether the first certificate's extended key usages allow this role. Throws when it cannot be read. */
 export function allowsUsage(pem: string, usage: "server" | "client"): boolean {
-  const usages: readonly string[] | undefined = new X509Certificate(pem).keyUsage;
-  return usages === undefined || usages.includes(usageIds[usage]);
+  return certificateAllows(firstOf(pem), usage);
 }
 
 /** Whether `key` is the private key of the first certificate in `pem`. Throws when one cannot be read. */
 export function isKeyOf(pem: string, key: string): boolean {
-  return new X509Certificate(pem).checkPrivateKey(createPrivateKey(key));
+  return firstOf(pem).checkPrivateKey(createPrivateKey(normalizePem(key)));
 }

@@ -18,6 +18,7 @@ import {
   trustSecretName,
 } from "../operator/cluster/objects/index.ts";
 import { type EtcdCluster, type Pod, resources, type Secret } from "../operator/types/index.ts";
+import { pemDialOptions } from "../trust/index.ts";
 import { isMemberPod, memberOf, podOfMember, readCluster, readOwned } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
@@ -68,7 +69,7 @@ export async function openTunnels(
   for (const pod of pods) {
     const member = memberOf(pod);
     const path = join(folder.path, member);
-    const tls = identity.tls && { ...identity.tls, servername: memberHost(cluster, member) };
+    const tls = identity.tls && pemDialOptions(identity.tls, memberHost(cluster, member));
     const report = (message: string): void => {
       const text = `kubectl quoin: ${member}: ${message.trim()}\n`;
       if (!said.has(text) && said.size < 20) stderr(text);

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { type Duplex, duplexPair, PassThrough } from "node:stream";
-import { type ConnectionOptions, connect } from "node:tls";
 import { type KubeConfig, PortForward } from "@kubernetes/client-node";
-import { acceptAddressAsName } from "../operator/runtime/index.ts";
+import { ApiServerTls } from "../operator/runtime/index.ts";
+import { connectTls, type DialOptions } from "../trust/index.ts";
 
 /** Opens one connection to a port of a pod. */
 export type Dial = (namespace: string, pod: string, port: number) => Promise<Duplex>;
@@ -14,7 +14,7 @@ export function dialThrough(config: KubeConfig): Dial {
   const adjusted: KubeConfig = Object.create(config);
   adjusted.applyToHTTPSOptions = async (options) => {
     await config.applyToHTTPSOptions(options);
-    acceptAddressAsName(options as never);
+    new ApiServerTls().applyTo(options as never);
   };
   return async (namespace, pod, port) => {
     const [far, inner] = duplexPair();
@@ -38,7 +38,7 @@ export function dialThrough(config: KubeConfig): Dial {
 export async function openTunnel(
   path: string,
   dial: () => Promise<Duplex>,
-  tls: ConnectionOptions | undefined,
+  tls: DialOptions | undefined,
   onError: (message: string) => void,
 ): Promise<Disposable> {
   const open = new Set<Socket>();
@@ -52,7 +52,7 @@ export async function openTunnel(
     if (near.destroyed) return void raw.destroy();
     near.on("close", () => raw.destroy());
     const far = tls
-      ? connect({ ...tls, socket: raw, ALPNProtocols: ["h2"] }).on("error", fail)
+      ? connectTls({ ...tls, socket: raw, ALPNProtocols: ["h2"] }).on("error", fail)
       : raw;
     near.pipe(far).pipe(near);
   };

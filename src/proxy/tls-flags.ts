@@ -2,7 +2,6 @@
 
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { createSecureContext } from "node:tls";
 import { type Flags, UsageError } from "../cli/index.ts";
 import { type Dialer, dialer } from "../client/dialer/index.ts";
 import { parseEndpoint, type TlsOptions } from "../client/index.ts";
@@ -115,9 +114,6 @@ function readMemberTls(flags: Flags): TlsOptions | undefined {
         "client without a password would act as that user. Use a certificate without one",
     );
   }
-  // OpenSSL refuses more than the checks above, such as a short key or a damaged chain.
-  const { cert, key } = files;
-  if (cert && key) createSecureContext({ cert: Buffer.from(cert), key: Buffer.from(key) });
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
   return (files.cert ?? files.ca) || insecureSkipVerify
     ? { ...files, insecureSkipVerify }

@@ -2,7 +2,7 @@
 import type { X509Certificate } from "node:crypto";
 import { promises as dns } from "node:dns";
 import { poolLookups } from "../pool/index.ts";
-import { isGoodFor, namesOf } from "./certificate.ts";
+import { matchesHost, namesOf } from "../trust/index.ts";
 
 /** DNS lookups, replaceable in tests. Both reject if there is no answer. */
 export interface AddressResolver {
@@ -46,7 +46,7 @@ export async function addressProblem(
   resolver: AddressResolver,
 ): Promise<string | undefined> {
   const { dns: names, ips } = namesOf(cert);
-  if (ips.length > 0 && isGoodFor(cert, address)) return undefined;
+  if (ips.length > 0 && matchesHost(cert, address)) return undefined;
   if (names.length === 0) {
     if (ips.length === 0) return undefined;
     return `x509: certificate is valid for ${ips.join(", ")}, not ${address}`;

@@ -1,24 +1,26 @@
 /** Builds TLS contexts from files and reloads them (src/tls/DESIGN.md#invariants). */
 
 import { constants, X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
 import tls from "node:tls";
 import { messageOf } from "../lib/caught.ts";
 import { refusedCode } from "../lib/network/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
-import { isGoodFor, namesOf } from "./certificate.ts";
-import { readRevokedSerials } from "./crl.ts";
+import { type DialOptions, hostProblem, type KeyPair, serverNameOf } from "../trust/index.ts";
+import { type RevocationList, readRevocationLists } from "./crl.ts";
 import { FilePart } from "./file-part.ts";
 import { parseAuthorities, parseKeyPair } from "./pem.ts";
 import {
   allowProblem,
+  type ContextOptions,
+  createContext,
   mayRefuse,
   refusalOf,
   type ServingState,
   type ServingTls,
+  type VerifyingContext,
 } from "./serving.ts";
 import { cipherList } from "./suites.ts";
-import type { KeyPair, TlsFiles } from "./types.ts";
+import type { TlsFiles } from "./types.ts";
 
 interface TlsContextsOptions {
   readonly files: TlsFiles;
@@ -38,12 +40,12 @@ export class TlsContexts implements ServingTls {
   readonly #shown: FilePart<KeyPair> | undefined;
   readonly #dialling: FilePart<KeyPair> | undefined;
   readonly #authorities: FilePart<readonly string[]> | undefined;
-  readonly #revoked: FilePart<ReadonlySet<string>> | undefined;
-  #serverContext: tls.SecureContext | undefined;
+  readonly #revoked: FilePart<readonly RevocationList[]> | undefined;
+  #serverContext: VerifyingContext | undefined;
   /** The options that #serverContext was made from. Newer files may be unusable. */
-  #serverOptions: tls.SecureContextOptions = {};
+  #serverOptions: ContextOptions = { ca: [] };
   #serving: ServingState | undefined;
-  #dialContext: tls.SecureContext | undefined;
+  #dialContext: VerifyingContext | undefined;
   /** The name that a dialled server's certificate must have. Default: the dialled host. */
   #expectedName: string | undefined;
   /** Incremented when the server context changes. */
@@ -61,7 +63,7 @@ export class TlsContexts implements ServingTls {
         ? undefined
         : (pairPart(files.clientCertFile, files.clientKeyFile, "Client") ?? this.#shown);
     this.#authorities = part(files.trustedCaFile, parseAuthorities);
-    this.#revoked = part(files.crlFile, ([bytes]) => readRevokedSerials(bytes as Buffer));
+    this.#revoked = part(files.crlFile, ([bytes]) => readRevocationLists(bytes as Buffer));
     for (const needed of [this.#shown, this.#dialling, this.#authorities]) {
       const look = needed?.look();
       if (look?.kind === "broken") throw new Error(look.reason);
@@ -110,20 +112,10 @@ export class TlsContexts implements ServingTls {
     }
   }
 
-  /** Changes whenever `serverContext` gives another context. */
-  get generation(): number {
-    return this.#generation;
-  }
-
-  /** The context options for a Node TLS server. */
-  contextOptions(): tls.SecureContextOptions {
-    return this.#optionsWith(this.#shown?.value, this.asksForCertificates);
-  }
-
-  serverContext(): tls.SecureContext {
+  serverContext(): VerifyingContext {
     if (this.#serverContext === undefined) {
-      const options = this.contextOptions();
-      this.#serverContext = tls.createSecureContext(options);
+      const options = this.#optionsWith(this.#shown?.value, this.asksForCertificates);
+      this.#serverContext = createContext(options);
       this.#serverOptions = options;
     }
     return this.#serverContext;
@@ -140,8 +132,8 @@ export class TlsContexts implements ServingTls {
     return this.#serving;
   }
 
-  dialContext(): tls.SecureContext {
-    this.#dialContext ??= tls.createSecureContext(
+  dialContext(): VerifyingContext {
+    this.#dialContext ??= createContext(
       this.#optionsWith(this.#dialling?.value, !this.#trustAnyone),
     );
     return this.#dialContext;
@@ -153,12 +145,12 @@ export class TlsContexts implements ServingTls {
   }
 
   /** Reloads changed files and returns the options for dialling a host. */
-  dialOptions(dialled: string): tls.ConnectionOptions {
+  dialOptions(dialled: string): DialOptions {
     this.refresh();
     const host = this.#expectedName ?? dialled;
     return {
-      secureContext: this.dialContext(),
-      servername: isIP(host) === 0 ? host : "",
+      ...this.dialContext(),
+      servername: serverNameOf(host),
       rejectUnauthorized: !this.#trustAnyone,
       checkServerIdentity: (_, shown) => this.#identityProblem(host, shown.raw),
     };
@@ -174,14 +166,12 @@ export class TlsContexts implements ServingTls {
 
   #identityProblem(host: string, raw: Buffer): Error | undefined {
     const cert = new X509Certificate(raw);
-    const problem = isGoodFor(cert, host)
-      ? allowProblem(cert, this.#files)
-      : `tls: failed to verify certificate: ${hostProblem(cert, host)}`;
+    const problem = hostProblem(cert, host)?.message ?? allowProblem(cert, this.#files);
     if (problem === undefined) return undefined;
     return Object.assign(new Error(problem), { code: refusedCode });
   }
 
-  #optionsWith(pair: KeyPair | undefined, verifies: boolean): tls.SecureContextOptions {
+  #optionsWith(pair: KeyPair | undefined, verifies: boolean): ContextOptions {
     const { minVersion, maxVersion, cipherSuites } = this.#files;
     const ciphers = cipherList(cipherSuites);
     // Parsing the system's CAs takes half a second, so load them only when needed.
@@ -195,7 +185,8 @@ export class TlsContexts implements ServingTls {
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(ciphers === undefined ? {} : { ciphers }),
       // Without session tickets, every connection is verified against the current files.
-      secureOptions: constants.SSL_OP_NO_TICKET,
+      // Without renegotiation, which Go lacks too, it keeps the certificate that was verified.
+      secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
     };
   }
 
@@ -212,18 +203,6 @@ export class TlsContexts implements ServingTls {
   #lookAtRevoked(): void {
     this.#look(this.#revoked, this.#files.crlFile);
   }
-}
-
-/** Go's x509.HostnameError. */
-function hostProblem(cert: X509Certificate, host: string): string {
-  const { dns, ips } = namesOf(cert);
-  const isAddress = isIP(host.replace(/^\[|\]$/g, "")) !== 0;
-  const valid = isAddress ? ips : dns;
-  if (valid.length > 0) return `x509: certificate is valid for ${valid.join(", ")}, not ${host}`;
-  if (!isAddress) {
-    return `x509: certificate is not valid for any names, but wanted to match ${host}`;
-  }
-  return `x509: cannot validate certificate for ${host} because it doesn't contain any IP SANs`;
 }
 
 const part = <T>(

@@ -1,13 +1,14 @@
 /** Listening sockets for plain connections, TLS, or both on one port. */
 import { rmSync } from "node:fs";
 import net from "node:net";
-import tls from "node:tls";
-import { alertFor, asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
+import type tls from "node:tls";
+import { messageOf } from "../lib/caught.ts";
+import { asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
 import { remoteHostPort, remoteIp } from "../lib/network/remote-address.ts";
 import type { Clock, Logger } from "../ports/index.ts";
+import { acceptTls, CertificateError, namesOf } from "../trust/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";
-import { namesOf } from "./certificate.ts";
 import type { PlainClients } from "./plain-clients.ts";
 import type { ServingTls } from "./serving.ts";
 
@@ -71,15 +72,12 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
 export class Listener {
   readonly #options: ListenerOptions;
   readonly #server: net.Server;
-  /** Performs handshakes for the connections that #server accepts. It does not listen. */
-  readonly #tls: tls.Server | undefined;
   readonly #resolver: AddressResolver;
   /** Every connection that is open, handshake or not. */
   readonly #sockets = new Set<net.Socket>();
   /** The TLS sockets that have passed the handshake and all checks. */
   readonly #secured = new Set<tls.TLSSocket>();
   readonly #handshakeMs: number;
-  #generation = -1;
   #address = "";
   #closed: Promise<void> | undefined;
 
@@ -97,7 +95,6 @@ export class Listener {
       else if (!divert(socket)) this.adopt(socket);
     });
     this.#bound(options.connectionsMax ?? defaultConnectionsMax);
-    if (options.tls !== undefined) this.#tls = this.#createTls(options.tls);
   }
 
   /** `host:port` as bound, or the socket's path. */
@@ -149,24 +146,6 @@ export class Listener {
     await this.#closed;
   }
 
-  #createTls(contexts: ServingTls): tls.Server {
-    const asks = contexts.asksForCertificates;
-    const server = tls.createServer({
-      ...contexts.contextOptions(),
-      requestCert: asks,
-      // Node would close without giving a reason. With `refusal`, #check rejects instead.
-      rejectUnauthorized: asks && this.#options.refusal === undefined,
-      handshakeTimeout: this.#handshakeMs,
-      // Undefined ends the handshake: no protocol in common.
-      ALPNCallback: ({ protocols }) => this.#options.protocols.find((p) => protocols.includes(p)),
-    });
-    server.on("secureConnection", (socket) => void this.#check(socket, contexts));
-    server.on("tlsClientError", (error, socket) => {
-      this.#reject(socket, asGoSays(error, socket.authorizationError));
-    });
-    return server;
-  }
-
   /** Sets the limit, above which Node drops connections. Warns once until one is accepted again. */
   #bound(connectionsMax: number): void {
     let told = false;
@@ -185,13 +164,14 @@ export class Listener {
   #accept(socket: net.Socket): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
-    if (this.#tls === undefined) this.#options.onSocket(socket);
-    else if (!this.#options.plain) this.#shakeHands(socket);
-    else this.#peek(socket);
+    const { tls: contexts } = this.#options;
+    if (contexts === undefined) this.#options.onSocket(socket);
+    else if (!this.#options.plain) this.#shakeHands(socket, contexts);
+    else this.#peek(socket, contexts);
   }
 
   /** Waits for the first byte, which stays in the socket. */
-  #peek(socket: net.Socket): void {
+  #peek(socket: net.Socket, contexts: ServingTls): void {
     const ignore = (): void => undefined;
     const forget = (): void => {
       cancel();
@@ -209,7 +189,7 @@ export class Listener {
       socket.unshift(chunk);
       socket.off("error", ignore);
       if (chunk[0] === handshakeRecord) {
-        this.#shakeHands(socket);
+        this.#shakeHands(socket, contexts);
         return;
       }
       this.#options.plainClients?.add(socket);
@@ -223,43 +203,55 @@ export class Listener {
     socket.on("close", forget);
   }
 
-  #shakeHands(socket: net.Socket): void {
-    const { tls: contexts } = this.#options;
-    const server = this.#tls;
-    if (contexts === undefined || server === undefined) return;
+  #shakeHands(connection: net.Socket, contexts: ServingTls): void {
+    const { clock, protocols: ours, refusal } = this.#options;
     contexts.refresh();
-    if (this.#generation !== contexts.generation) {
-      this.#generation = contexts.generation;
-      useContext(server, contexts);
-    }
+    const { secureContext, authorities } = contexts.serverContext();
     // A half-close during the handshake means that the client has gone.
-    socket.allowHalfOpen = false;
+    connection.allowHalfOpen = false;
+    const settings = {
+      secureContext,
+      authorities: contexts.asksForCertificates ? authorities : undefined,
+      alertsWithoutCertificate: refusal === undefined,
+      // Undefined ends the handshake: no protocol in common.
+      ALPNCallback: ({ protocols }: { protocols: string[] }) =>
+        ours.find((protocol) => protocols.includes(protocol)),
+    };
+    const socket = acceptTls(connection, settings, (problem) => {
+      stopWaiting();
+      if (problem !== undefined) this.#refuse(socket, problem.message, alertFor(problem));
+      else this.#check(socket, contexts).catch((error) => this.#reject(socket, messageOf(error)));
+    });
     // Reading the address caches it, so it can be logged after the connection closes.
     void socket.remoteAddress;
-    server.emit("connection", socket);
+    const fail = (reason: string | undefined): void => {
+      stopWaiting();
+      this.#reject(socket, reason);
+    };
+    const onError = (error: Error): void => fail(asGoSays(error));
+    const onClose = (): void => fail(undefined);
+    const cancel = clock.after(this.#handshakeMs, () => fail("i/o timeout"));
+    const stopWaiting = (): void => {
+      cancel();
+      socket.off("error", onError).off("close", onClose);
+    };
+    // An error destroys the socket. It must not end the process while nobody else listens.
+    socket.on("error", () => undefined);
+    socket.on("error", onError).on("close", onClose);
   }
 
+  /** Applies the allowed names, the revocation lists and the address check to a trusted client. */
   async #check(socket: tls.TLSSocket, contexts: ServingTls): Promise<void> {
     // Node parses the certificate again for this, which costs 3 % of a new connection.
-    const isNeeded = !socket.authorized || contexts.mayRefuse || this.#options.checksAddress;
+    const isNeeded = contexts.mayRefuse || this.#options.checksAddress;
     const leaf = isNeeded ? socket.getPeerX509Certificate() : undefined;
-    if (contexts.asksForCertificates && !socket.authorized) {
-      const { authorizationError } = socket;
-      const problem =
-        leaf === undefined ? noCertificate : `${asGoSays(new Error(), authorizationError)}`;
-      const alert = leaf === undefined ? "certificate required" : alertFor(authorizationError);
-      return this.#refuse(socket, problem, alert);
-    }
     if (leaf !== undefined) {
       const refusal = contexts.refusal(leaf);
       if (refusal !== undefined) return this.#refuse(socket, refusal);
       const from = remoteIp(socket);
       if (this.#options.checksAddress && from !== undefined) {
-        const ignore = (): void => undefined;
-        socket.on("error", ignore);
         const problem = await addressProblem(leaf, from, this.#resolver);
         if (problem !== undefined) return this.#refuse(socket, problem);
-        socket.off("error", ignore);
       }
     }
     if (socket.destroyed || this.#closed !== undefined) {
@@ -280,7 +272,6 @@ export class Listener {
     }
     this.#logRejection(socket, problem);
     const cancel = clock.after(farewellMs, () => socket.destroy());
-    socket.on("error", () => undefined);
     socket.once("close", cancel);
     socket.once("data", (chunk: Buffer) => {
       if (chunk.toString("latin1").startsWith(refusal.notice))
@@ -292,7 +283,6 @@ export class Listener {
 
   #reject(socket: tls.TLSSocket, error: string | undefined): void {
     this.#logRejection(socket, error);
-    socket.on("error", () => undefined);
     socket.destroy();
   }
 
@@ -301,10 +291,8 @@ export class Listener {
     const { endpoint, logger } = this.#options;
     const leaf = socket.getPeerX509Certificate?.();
     const names = leaf === undefined ? undefined : namesOf(leaf);
-    // After a bad chain Node has destroyed the TLS socket. The TCP socket still has the address.
-    const below = (socket as { _parent?: net.Socket })._parent ?? socket;
     const fields = {
-      "remote-addr": remoteHostPort(below),
+      "remote-addr": remoteHostPort(socket),
       "server-name": (socket as { servername?: string | false }).servername || "",
       ...(names === undefined ? {} : { "ip-addresses": names.ips, "dns-names": names.dns }),
       error: error ?? "EOF",
@@ -315,13 +303,12 @@ export class Listener {
   }
 }
 
-/** Gives new connections of the server the newest context. */
-function useContext(server: tls.Server, contexts: ServingTls): void {
-  server.setSecureContext(contexts.contextOptions());
-  // Node's setSecureContext drops allowPartialTrustChain (24.21), so replace the context that it
-  // stored. Otherwise only chains to a self-signed root are accepted.
-  (server as unknown as { _sharedCreds: tls.SecureContext })._sharedCreds =
-    contexts.serverContext();
+/** The alert that a Go server would send. */
+function alertFor(problem: Error): string {
+  if (problem.message === noCertificate) return "certificate required";
+  const kind = problem instanceof CertificateError ? problem.kind : undefined;
+  if (kind === "unknown-authority") return "unknown certificate authority";
+  return kind === "expired" ? "expired certificate" : "bad certificate";
 }
 
 const hostPort = ({ address, port }: net.AddressInfo): string =>

@@ -1,36 +1,48 @@
 /** What a listener needs for TLS, and a copy of it for a thread that reads no files. */
 import type { X509Certificate } from "node:crypto";
 import tls from "node:tls";
-import { commonNameOf, isGoodFor } from "./certificate.ts";
-import { trimZeros } from "./crl.ts";
+import { Authorities, chainOf, commonNameOf, matchesHost } from "../trust/index.ts";
+import { isRevoked, type RevocationList } from "./crl.ts";
 import type { TlsFiles } from "./types.ts";
 
 const notAllowed = "client certificate authentication failed";
+
+export type ContextOptions = tls.SecureContextOptions & { readonly ca: string[] };
+
+/** OpenSSL's context, and the same CAs for the check that follows OpenSSL's no. */
+export interface VerifyingContext {
+  readonly secureContext: tls.SecureContext;
+  readonly authorities: Authorities;
+}
+
+export const createContext = (options: ContextOptions): VerifyingContext => ({
+  secureContext: tls.createSecureContext(options),
+  authorities: new Authorities(() => options.ca),
+});
 
 /** `TlsContexts` documents the members. */
 export interface ServingTls {
   readonly asksForCertificates: boolean;
   readonly mayRefuse: boolean;
-  readonly generation: number;
   refresh(): void;
-  contextOptions(): tls.SecureContextOptions;
-  serverContext(): tls.SecureContext;
+  serverContext(): VerifyingContext;
   refusal(leaf: X509Certificate): string | undefined;
 }
 
 /** Plain data, which can be sent to another thread. */
 export interface ServingState {
   readonly generation: number;
-  readonly options: tls.SecureContextOptions;
+  readonly options: ContextOptions;
   readonly asksForCertificates: boolean;
   readonly files: TlsFiles;
   /** Undefined if there is no revocation list, or if it was never read. */
-  readonly revoked: ReadonlySet<string> | undefined;
+  readonly revoked: readonly RevocationList[] | undefined;
 }
 
 /** Serves with the state that its owner last assigned. */
 export class CopiedTls implements ServingTls {
   state: ServingState;
+  #made: { readonly generation: number; readonly context: VerifyingContext } | undefined;
 
   constructor(state: ServingState) {
     this.state = state;
@@ -44,18 +56,14 @@ export class CopiedTls implements ServingTls {
     return mayRefuse(this.state.files);
   }
 
-  get generation(): number {
-    return this.state.generation;
-  }
-
   refresh(): void {}
 
-  contextOptions(): tls.SecureContextOptions {
-    return this.state.options;
-  }
-
-  serverContext(): tls.SecureContext {
-    return tls.createSecureContext(this.state.options);
+  serverContext(): VerifyingContext {
+    const { generation, options } = this.state;
+    if (this.#made?.generation !== generation) {
+      this.#made = { generation, context: createContext(options) };
+    }
+    return this.#made.context;
   }
 
   refusal(leaf: X509Certificate): string | undefined {
@@ -71,14 +79,16 @@ export const mayRefuse = ({ allowedCns, allowedHostnames, crlFile }: TlsFiles): 
 export function refusalOf(
   leaf: X509Certificate,
   files: TlsFiles,
-  revoked: ReadonlySet<string> | undefined,
+  revoked: readonly RevocationList[] | undefined,
 ): string | undefined {
   const problem = allowProblem(leaf, files);
   if (problem !== undefined || files.crlFile === undefined) return problem;
   // Fail closed if the revocation list could never be read.
   if (revoked === undefined) return `the revocation list ${files.crlFile} was never read`;
-  for (const cert of presented(leaf)) {
-    if (!revoked.has(trimZeros(cert.serialNumber))) continue;
+  for (const cert of chainOf(leaf)) {
+    if (!isRevoked(cert, revoked)) continue;
+    // A list cannot revoke a root, but might contain the same serial number by chance.
+    if (cert !== leaf && cert.subject === cert.issuer && cert.verify(cert.publicKey)) continue;
     return `transport: certificate serial ${cert.serialNumber.toLowerCase()} revoked`;
   }
   return undefined;
@@ -89,18 +99,5 @@ export function allowProblem(cert: X509Certificate, files: TlsFiles): string | u
   if (allowedCns.length > 0)
     return allowedCns.includes(commonNameOf(cert)) ? undefined : notAllowed;
   if (allowedHostnames.length === 0) return undefined;
-  return allowedHostnames.some((host) => isGoodFor(cert, host)) ? undefined : notAllowed;
-}
-
-/**
- * The presented chain, leaf first, without the root that Node appends from our CAs. A list cannot
- * revoke a root, but might contain the same serial number by chance.
- */
-function presented(leaf: X509Certificate): X509Certificate[] {
-  const chain = [leaf];
-  for (let next = leaf.issuerCertificate; next !== undefined; next = next.issuerCertificate) {
-    if (next.checkIssued(next) || chain.length > 10) break;
-    chain.push(next);
-  }
-  return chain;
+  return allowedHostnames.some((host) => matchesHost(cert, host)) ? undefined : notAllowed;
 }

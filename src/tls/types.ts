@@ -20,9 +20,3 @@ export interface TlsFiles {
   /** Go's names; empty: Node's choice. */
   readonly cipherSuites: readonly string[];
 }
-
-/** Certificate and key, PEM, that belong together. */
-export interface KeyPair {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-}

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { test } from "node:test";
-import { certificatesIn, checkKeyPair, readPem, secretText } from "../../src/lib/secrets/pem.ts";
+import { certificatesIn, normalizePem, pemBlocks, secretText } from "../../src/lib/secrets/pem.ts";
+import { loadKeyPair } from "../../src/trust/index.ts";
 
 test("a Secret's PEM may be UTF-16, and nothing else in it is changed", () => {
   const read = (field: string, text: string, encoding: BufferEncoding): string =>
@@ -12,12 +13,38 @@ test("a Secret's PEM may be UTF-16, and nothing else in it is changed", () => {
   assert.equal(secretText(undefined, "tls.key"), "");
 });
 
-const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
+const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 
 test("a certificate that Windows PowerShell has appended to a bundle in UTF-8 is found", () => {
-  const appended = Buffer.from(`${certificate}\n`.replaceAll("\n", "\r\n"), "utf16le");
-  const bundle = Buffer.concat([Buffer.from(`${certificate}\n`), appended]);
-  assert.deepEqual(certificatesIn(readPem(bundle)), [certificate, certificate]);
+  const appended = Buffer.from(certificate.replaceAll("\n", "\r\n"), "utf16le");
+  const bundle = Buffer.concat([Buffer.from(certificate), appended]);
+  assert.deepEqual(certificatesIn(bundle), [certificate, certificate]);
+});
+
+test("blank lines, spaces and headers inside a block do not count", () => {
+  for (const content of ["\nAA\n\nAA\n", " A A\tAA ", "Comment: ours\n\nAAAA"]) {
+    assert.equal(normalizePem(certificate.replace("AAAA", content)), certificate);
+  }
+});
+
+test("a block that is commented out, damaged or cut off does not hide the next one", () => {
+  const commented = certificate.replace(/^(?=.)/gm, "# ");
+  for (const first of [commented, certificate.replace("AAAA", "AA?A"), certificate.slice(0, 33)]) {
+    assert.deepEqual(certificatesIn(first + certificate), [certificate]);
+  }
+});
+
+test("a bundle may join its certificates without a newline", () => {
+  assert.deepEqual(certificatesIn(certificate.trim().repeat(2)), [certificate, certificate]);
+});
+
+test("blocks of all labels are returned in their order", () => {
+  const labels = ["EC PARAMETERS", "X509 CRL", "CERTIFICATE", "X509 CRL"];
+  const file = labels.map((label) => certificate.replaceAll("CERTIFICATE", label)).join("text\n");
+  assert.deepEqual(
+    pemBlocks(file).map(({ label }) => label),
+    labels,
+  );
 });
 
 test("a key with a passphrase is named as such", () => {
@@ -25,7 +52,7 @@ test("a key with a passphrase is named as such", () => {
   for (const type of ["pkcs8", "sec1"] as const) {
     const key = privateKey.export({ type, format: "pem", cipher: "aes-256-cbc", passphrase: "a" });
     assert.throws(
-      () => checkKeyPair(Buffer.from(certificate), Buffer.from(key), crypto),
+      () => loadKeyPair(Buffer.from(certificate), Buffer.from(key)),
       /tls: failed to parse private key: .*passphrase/,
     );
   }

@@ -26,7 +26,7 @@ import {
 } from "../../src/operator/cluster/objects/index.ts";
 import type { EtcdCluster, EtcdClusterSpec } from "../../src/operator/types/index.ts";
 import { issueLeaf, makeAuthority } from "../../src/pki/index.ts";
-import { isGoodFor } from "../../src/tls/certificate.ts";
+import { matchesHost } from "../../src/trust/index.ts";
 
 const image = "registry.example:5000/quoin:1.0.0";
 
@@ -217,7 +217,7 @@ test("a server that asks for the members' name takes what we order for peers, an
   assert.ok(order);
   const shown = (hosts: readonly string[]) =>
     new X509Certificate(issueLeaf(authority, { ...order, ...times, hosts }).cert);
-  assert.ok(isGoodFor(shown(order.hosts), latchedName.tls.peerHostname));
+  assert.ok(matchesHost(shown(order.hosts), latchedName.tls.peerHostname));
   const strange = ["*.other-peer.shop.svc", "demo-peer.shop.svc", "*.shop.svc"];
-  assert.ok(!isGoodFor(shown(strange), latchedName.tls.peerHostname));
+  assert.ok(!matchesHost(shown(strange), latchedName.tls.peerHostname));
 });

@@ -29,3 +29,6 @@ export const lazyModules = (filter: RegExp): Plugin => ({
     }));
   },
 });
+
+/** The parser of src/trust, which is needed only for a chain that OpenSSL refuses. */
+export const lazyCertificateParser: Plugin = lazyModules(/^\.\/certificate\.ts$/);

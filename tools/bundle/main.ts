@@ -8,7 +8,7 @@ import { isBuiltin } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type BuildOptions, build, type Plugin } from "esbuild";
-import { lazyModules } from "./lazy.ts";
+import { lazyCertificateParser, lazyModules } from "./lazy.ts";
 import { inOneScope } from "./one-scope.ts";
 import { etcdctlFiles, serverFiles } from "./program.ts";
 import { requireKoffi } from "./require-koffi.ts";
@@ -49,6 +49,8 @@ const serverAsScript: Plugin = {
 };
 
 async function bundleAll(folder: string, packages: "bundle" | "external"): Promise<void> {
+  // An import of an external package moves to the top of its chunk, even from a lazy module.
+  const lazyPackages = packages === "external" ? [lazyModules(/^@peculiar\//)] : [];
   await build({
     ...common,
     entryPoints: {
@@ -61,7 +63,7 @@ async function bundleAll(folder: string, packages: "bundle" | "external"): Promi
     splitting: true,
     packages,
     keepNames: true,
-    plugins: [lazyHttp, serverAsScript],
+    plugins: [lazyHttp, serverAsScript, lazyCertificateParser, ...lazyPackages],
     external: ["rocksdb-native", ...addons],
     banner: {
       // The banner starts every chunk, so it needs a name that no source file uses.
@@ -108,7 +110,13 @@ async function bundleServer(folder: string, packages: "bundle" | "external"): Pr
     lineLimit: 200,
     legalComments: "none",
     supported: { "dynamic-import": false },
-    plugins: [lazyModules(seldomUsed), requireKoffi, requireRocksAddon, embedThread],
+    plugins: [
+      lazyModules(seldomUsed),
+      lazyCertificateParser,
+      requireKoffi,
+      requireRocksAddon,
+      embedThread,
+    ],
     banner: { js: '(function(module,require){"use strict";' },
     footer: { js: "})" },
     logOverride: { "empty-import-meta": "error", "require-resolve-not-external": "silent" },
@@ -128,9 +136,11 @@ const besideTheLauncher: Plugin = {
 
 async function bundleEtcdctl(folder: string): Promise<void> {
   const outfile = join(folder, etcdctlFiles.script);
+  const { plugins = [], ...entry } = await inOneScope(join(src, "ctl/main.ts"));
   const { metafile } = await build({
     ...common,
-    ...(await inOneScope(join(src, "ctl/main.ts"))),
+    ...entry,
+    plugins: [...plugins, lazyCertificateParser],
     outfile,
     format: "cjs",
     minifySyntax: true,

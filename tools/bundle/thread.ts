@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { lazyCertificateParser } from "./lazy.ts";
 
 export const embedThread: Plugin = {
   name: "embed the client thread",
@@ -13,7 +14,8 @@ export const embedThread: Plugin = {
         platform: "node",
         format: "cjs",
         // The thread never makes a certificate.
-        external: ["@peculiar/*"],
+        external: ["../pki/index.ts"],
+        plugins: [lazyCertificateParser],
         minifySyntax: true,
         minifyWhitespace: true,
         lineLimit: 200,

@@ -5,25 +5,36 @@ import { copyFileSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { build } from "esbuild";
 import { root } from "../../rigs/checkout.ts";
+import { lazyCertificateParser } from "../bundle/lazy.ts";
 
 function runNode(...args: string[]): void {
   execFileSync(process.execPath, args, { cwd: root, stdio: "inherit" });
 }
 
-/** Writes the client as one module, index.js, and its declarations below types/. */
+/**
+ * Writes the client as one module, index.js, and its declarations below types/. The parser for
+ * certificates is compiled in, so that the client has no dependency. Its licences go below licenses/.
+ */
 async function buildClient(folder: string): Promise<void> {
-  await build({
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: ["src/client/index.ts"],
     outfile: join(folder, "index.js"),
     bundle: true,
-    packages: "external",
+    plugins: [lazyCertificateParser],
+    metafile: true,
     format: "esm",
     platform: "node",
     target: "node20",
     keepNames: true,
     logLevel: "warning",
   });
+  const bundled = Object.keys(metafile.inputs).flatMap(
+    (file) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1] ?? [],
+  );
+  for (const name of new Set(bundled)) {
+    cpSync(join(root, "node_modules", name, "LICENSE"), join(folder, "licenses", name, "LICENSE"));
+  }
   const types = join(folder, "types");
   runNode("node_modules/.bin/tsc", "-p", "tsconfig.client.json", "--outDir", types);
   // With these lines, the user's tsconfig.json need not list either set of types.

@@ -5,7 +5,7 @@ import { ArchiveClient, type quoinpb } from "../../client/archive/index.ts";
 import type { TlsOptions } from "../../client/index.ts";
 import { type Client, connectionProblem, isEtcdError, RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { pemProblem, readPem } from "../../lib/secrets/pem.ts";
+import { pemProblem } from "../../lib/secrets/pem.ts";
 import type { Logger } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import { BackupError } from "../errors.ts";
@@ -262,7 +262,7 @@ function read(flag: string, file: string | undefined): Uint8Array | undefined {
   if (file === undefined) return undefined;
   let pem: Buffer;
   try {
-    pem = readPem(readFileSync(file));
+    pem = readFileSync(file);
   } catch (error) {
     const problem = `cannot read --${flag}=${file}: ${messageOf(error)}`;
     throw new BackupError(

@@ -6,6 +6,7 @@ import type { TlsOptions } from "../../client/index.ts";
 import { dialLookup } from "../../dns/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { readAll } from "../../ports/index.ts";
+import { pemDialOptions, verifyingAgent } from "../../trust/index.ts";
 
 const metric = "process_resident_memory_bytes";
 const timeoutMs = 10_000;
@@ -29,17 +30,12 @@ export async function residentBytes(
 }
 
 function fetchText(url: string, tls: TlsOptions | undefined): Promise<string> {
-  const buffer = (bytes: Uint8Array | undefined): Buffer | undefined => bytes && Buffer.from(bytes);
-  const options = {
-    timeout: timeoutMs,
-    lookup: dialLookup,
-    ca: buffer(tls?.ca),
-    cert: buffer(tls?.cert),
-    key: buffer(tls?.key),
-    rejectUnauthorized: tls?.insecureSkipVerify !== true,
-  };
+  const rejectUnauthorized = tls?.insecureSkipVerify !== true;
+  const isSecure = url.startsWith("https:");
+  const agent = isSecure && verifyingAgent({ ...pemDialOptions(tls ?? {}), rejectUnauthorized });
+  const options = { timeout: timeoutMs, lookup: dialLookup, agent };
   return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https:") ? getSecure : getPlain)(url, options, (response) => {
+    const request = (isSecure ? getSecure : getPlain)(url, options, (response) => {
       readAll(response, pageBytesMax).then(String).then(resolve, reject);
     });
     request.once("timeout", () => request.destroy(new Error(`${url}: no answer`)));

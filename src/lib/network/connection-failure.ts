@@ -10,7 +10,6 @@ const byCode: Readonly<Record<string, string>> = {
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: noCertificate,
   ERR_SSL_NO_SHARED_CIPHER: "tls: no cipher suite supported by both client and server",
   ERR_SSL_UNSUPPORTED_PROTOCOL: "tls: client offered only unsupported versions",
-  ERR_TLS_HANDSHAKE_TIMEOUT: "i/o timeout",
 };
 
 /** Go's names for the alerts of a failed handshake, by number (RFC 8446 section 6). */
@@ -26,43 +25,14 @@ const alerts: Readonly<Record<string, string>> = {
   116: "certificate required",
 };
 
-const unknownAuthority = "x509: certificate signed by unknown authority";
-
-/** Go's texts for OpenSSL's chain verification errors. */
-const byVerification: Readonly<Record<string, string>> = {
-  UNABLE_TO_GET_ISSUER_CERT: unknownAuthority,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
-  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
-  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
-  CERT_SIGNATURE_FAILURE: unknownAuthority,
-  CERT_HAS_EXPIRED: "x509: certificate has expired or is not yet valid",
-  CERT_NOT_YET_VALID: "x509: certificate has expired or is not yet valid",
-  INVALID_PURPOSE: "x509: certificate specifies an incompatible key usage",
-};
-
-/**
- * The text to log, or undefined if the other side only disconnected. `verification` is Node's
- * socket.authorizationError.
- */
-export function asGoSays(error: Error, verification?: unknown): string | undefined {
+/** The text to log for a failed handshake, or undefined if the other side only disconnected. */
+export function asGoSays(error: Error): string | undefined {
   const { code, message } = error as NodeJS.ErrnoException;
-  if (verification !== undefined && verification !== null) {
-    const reason = String(verification);
-    return `tls: failed to verify certificate: ${byVerification[reason] ?? reason}`;
-  }
   if (code === "ECONNRESET" || code === "EPIPE") return undefined;
   return byCode[code ?? ""] ?? alertOf(message) ?? message;
 }
 
-/** The alert that a Go server would send for this socket.authorizationError. */
-export function alertFor(verification: unknown): string {
-  const reason = byVerification[String(verification)];
-  if (reason === unknownAuthority) return "unknown certificate authority";
-  return String(verification) === "CERT_HAS_EXPIRED" ? "expired certificate" : "bad certificate";
-}
-
-/** The error code for a server certificate that is rejected although its chain is valid. */
+/** The error code for a peer's certificate that we refuse. */
 export const refusedCode = "ERR_CERTIFICATE_REFUSED";
 
 /** Alerts that mean that the other side refuses our certificate, or wants one. */
@@ -71,7 +41,7 @@ const certificateAlerts = /SSL alert number (4[2-9]|116)\b/;
 /** Which side's certificate made the dial fail. Undefined for other, possibly transient, errors. */
 export function isCertificateProblem(error: Error): "ours" | "theirs" | undefined {
   const { code = "", message } = error as NodeJS.ErrnoException;
-  if (code === refusedCode || code in byVerification) return "theirs";
+  if (code === refusedCode) return "theirs";
   return certificateAlerts.test(message) ? "ours" : undefined;
 }
 
@@ -92,8 +62,6 @@ export function explainDial(error: Error): string {
   const attempts: SystemError[] = error instanceof AggregateError ? error.errors : [error];
   const last = attempts.findLast((it) => it.code === "ECONNREFUSED") ?? attempts.at(-1);
   const { code = "", message, syscall, address, port, hostname } = last as SystemError;
-  const verification = byVerification[code];
-  if (verification !== undefined) return `tls: failed to verify certificate: ${verification}`;
   if (syscall === "getaddrinfo" && code === "ENOTFOUND") {
     return `dial tcp: lookup ${hostname}: no such host`;
   }

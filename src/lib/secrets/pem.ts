@@ -1,10 +1,63 @@
-/** Finds certificates and keys in PEM files (RFC 7468). */
+/** The one reader of PEM files (RFC 7468). It takes what Go or OpenSSL takes. */
 import { encodingOf, readAnyText, readKeyText } from "../text/text.ts";
 
-/**
- * Accepts every encoding that readKeyText does. Text outside the PEM blocks may be in any encoding.
- */
-export const readPem = (file: Uint8Array): Buffer => Buffer.from(readKeyText(file));
+/** Bytes may be in every encoding that readKeyText knows. */
+export type PemFile = Uint8Array | string;
+
+interface PemBlock {
+  readonly label: string;
+  /** The lines such as `Proc-Type: 4,ENCRYPTED` before the content. */
+  readonly headers: string;
+  readonly bytes: Buffer;
+  /** False if the content is not base64, as in a block behind `#`. Go skips such a block. */
+  readonly isIntact: boolean;
+  /** False if its first or last line has other text, as when `cat` joins files without a newline. */
+  readonly standsAlone: boolean;
+}
+
+/** A block ends at the next marker, so one that is cut off does not hide the following one. */
+const marker = /-----(BEGIN|END) ([^\n-]*)-----/g;
+const headerLines = /^[ \t]*\n((?:[^\n:]*:[^\n]*\n)*)/;
+
+export const pemText = (file: PemFile): string =>
+  readKeyText(typeof file === "string" ? Buffer.from(file) : file);
+
+/** All blocks, in the file's order. The text between them is ignored. */
+export function pemBlocks(file: PemFile): PemBlock[] {
+  // Joined files can have a byte-order mark each.
+  const text = `\n${pemText(file)}\n`.replaceAll("\n\ufeff", "\n");
+  const markers = [...text.matchAll(marker)];
+  return markers.flatMap((begin, index) => {
+    const [beginText, side, label = ""] = begin;
+    const end = markers[index + 1];
+    if (side !== "BEGIN" || end?.[0] !== `-----END ${label}-----`) return [];
+    const inside = text.slice(begin.index + beginText.length, end.index);
+    const [head = "", headers = ""] = headerLines.exec(inside) ?? [];
+    const content = inside.slice(head.length).replace(/[ \t\n]/g, "");
+    const isBase64 = content.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(content);
+    const after = text.slice(end.index + end[0].length);
+    return {
+      label,
+      headers,
+      bytes: Buffer.from(content, "base64"),
+      isIntact: head !== "" && isBase64 && inside.endsWith("\n"),
+      standsAlone: text[begin.index - 1] === "\n" && /^[^!-~\n]*\n/.test(after),
+    };
+  });
+}
+
+/** A block in the strict form, with a newline at its end. */
+export function encodePem({ label, bytes }: Pick<PemBlock, "label" | "bytes">): string {
+  const lines = bytes.toString("base64").replace(/.{1,64}/g, "$&\n");
+  return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
+}
+
+/** The blocks that Go reads, in the form that OpenSSL reads. OpenSSL gives up at the first odd one. */
+export const normalizePem = (file: PemFile): string =>
+  pemBlocks(file)
+    .filter(({ isIntact, standsAlone }) => isIntact && standsAlone)
+    .map(encodePem)
+    .join("");
 
 /**
  * Decodes a field of a Kubernetes Secret. PEM may be in UTF-16. All else stays as it is, because a
@@ -19,56 +72,32 @@ export function secretText(
   return isPem && encodingOf(bytes) !== "utf-8" ? readAnyText(bytes) : bytes.toString();
 }
 
-/** The certificates, in the file's order. */
-export const certificatesIn = (pem: Buffer): string[] =>
-  pem.toString("latin1").match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ??
-  [];
+/** The certificates, in the file's order and in the strict form. */
+export const certificatesIn = (file: PemFile): string[] =>
+  pemBlocks(file)
+    .filter(({ label, isIntact }) => isIntact && label === "CERTIFICATE")
+    .map(encodePem);
 
 /** The first private key. The file may also contain curve parameters or certificates. */
-const privateKeyIn = (pem: Buffer): string | undefined =>
-  /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?-----END \1-----/.exec(pem.toString("latin1"))?.[0];
+export const privateKeyIn = (file: PemFile): PemBlock | undefined =>
+  pemBlocks(file).find(
+    ({ label, isIntact, standsAlone }) =>
+      isIntact && standsAlone && /(^| )PRIVATE KEY$/.test(label),
+  );
 
 /** In PKCS #8, or in OpenSSL's older form. */
-const hasPassphrase = (key: string): boolean =>
-  /^-----BEGIN ENCRYPTED |^Proc-Type: 4,ENCRYPTED/m.test(key);
-const passphraseText = "is protected by a passphrase; remove that with openssl pkey";
+const hasPassphrase = ({ label, headers }: PemBlock): boolean =>
+  label.startsWith("ENCRYPTED ") || headers.includes("Proc-Type: 4,ENCRYPTED");
 
 /** Why TLS cannot use this file, as a sentence without its subject. Undefined if no reason shows. */
-export function pemProblem(pem: Buffer, wanted: "certificate" | "key"): string | undefined {
+export function pemProblem(file: PemFile, wanted: "certificate" | "key"): string | undefined {
   if (wanted === "certificate") {
-    if (/-----BEGIN [A-Z\d ]*CERTIFICATE-----/.test(pem.toString("latin1"))) return undefined;
+    if (pemBlocks(file).some(({ label }) => label.endsWith("CERTIFICATE"))) return undefined;
     return "holds no certificate in PEM form; openssl x509 converts one from DER";
   }
-  const key = privateKeyIn(pem);
+  const key = privateKeyIn(file);
   if (key === undefined) return "holds no private key in PEM form";
-  return hasPassphrase(key) ? passphraseText : undefined;
-}
-
-interface Key {
-  readonly asymmetricKeyType?: string | undefined;
-}
-
-/** The parts of node:crypto that are needed. The caller passes them in, since lib is pure. */
-interface PemCrypto<K extends Key> {
-  readonly X509Certificate: new (
-    pem: string,
-  ) => { readonly publicKey: Key; checkPrivateKey(key: K): boolean };
-  createPrivateKey(pem: string): K;
-}
-
-/**
- * Throws, in the wording of Go's crypto/tls, if an input has no PEM data or the key does not match
- * the first certificate. OpenSSL itself accepts a pair of different key types and then fails every
- * handshake.
- */
-export function checkKeyPair<K extends Key>(cert: Buffer, key: Buffer, tools: PemCrypto<K>): void {
-  const [leaf, own] = [certificatesIn(cert)[0], privateKeyIn(key)];
-  if (leaf === undefined) throw new Error("tls: failed to find any PEM data in certificate input");
-  if (own === undefined) throw new Error("tls: failed to find any PEM data in key input");
-  if (hasPassphrase(own)) throw new Error(`tls: failed to parse private key: it ${passphraseText}`);
-  const [shown, secret] = [new tools.X509Certificate(leaf), tools.createPrivateKey(own)];
-  if (shown.checkPrivateKey(secret)) return;
-  const isOfType = shown.publicKey.asymmetricKeyType === secret.asymmetricKeyType;
-  const what = isOfType ? "private key" : "private key type";
-  throw new Error(`tls: ${what} does not match public key${isOfType ? "" : " type"}`);
+  return hasPassphrase(key)
+    ? "is protected by a passphrase; remove that with openssl pkey"
+    : undefined;
 }

@@ -4,6 +4,7 @@ import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
 import { dialLookup } from "../../dns/index.ts";
 import { readAll } from "../../ports/index.ts";
+import { type DialOptions, pemDialOptions, verifyingAgent } from "../../trust/index.ts";
 import type { DialTls, MemberUser } from "./admin.ts";
 
 /** Rejects with BodyTooLarge above 256 KiB. */
@@ -56,7 +57,7 @@ export function get(
     const request =
       tls === undefined
         ? requestPlain(url, options)
-        : requestSecure(url, { ...options, ...secureOptions(tls) });
+        : requestSecure(url, { ...options, agent: verifyingAgent(secureOptions(tls)) });
     // After the status 101, Node reports neither a response nor an error, and ignores the signal.
     request.on("close", () => reject(new Error("the member closed the connection")));
     request.on("error", reject).on("response", resolve).end();
@@ -67,9 +68,6 @@ export function get(
 export const hostOf = (url: string): string =>
   URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "";
 
-export const secureOptions = ({ ca, cert, key, serverName }: DialTls) => ({
-  ...{ ca, cert, key },
-  // TLS does not allow an address as the server's name. Node then verifies the URL's host.
-  ...(isIP(serverName) ? {} : { servername: serverName }),
-  allowPartialTrustChain: true,
-});
+/** If the server's name is an address, the dialled host is verified instead. */
+export const secureOptions = (tls: DialTls): DialOptions =>
+  pemDialOptions(tls, isIP(tls.serverName) ? undefined : tls.serverName);

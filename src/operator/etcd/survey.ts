@@ -1,14 +1,14 @@
 /** Reads what an import must know about an old member beyond its status. It changes no data. */
 import { once } from "node:events";
 import { connect } from "node:http2";
-import type { TLSSocket } from "node:tls";
 import type { Client } from "../../client/index.ts";
 import { dialLookup } from "../../dns/index.ts";
 import { v2Prefix } from "../../lib/keys/reserved-keys.ts";
 import { readCertificate } from "../../pki/index.ts";
 import { BodyTooLarge } from "../../ports/index.ts";
+import { connectTls } from "../../trust/index.ts";
 import type { DialTls, SourceSurvey } from "./admin.ts";
-import { get, secureOptions, textOf } from "./page.ts";
+import { get, hostOf, secureOptions, textOf } from "./page.ts";
 
 const timeoutMs = 3_000;
 /** A TLS alert, or the end of the connection, which can overtake the alert. */
@@ -73,14 +73,20 @@ async function acceptsAnyone(
  */
 async function handshake(endpoint: string, tls: DialTls, signal: AbortSignal): Promise<string> {
   const late = AbortSignal.timeout(timeoutMs);
-  const options = { ...secureOptions(tls), lookup: dialLookup };
-  const session = connect(endpoint, options).on("error", () => {});
+  const socket = connectTls({
+    ...secureOptions(tls),
+    host: hostOf(endpoint),
+    port: Number(new URL(endpoint).port || 443),
+    lookup: dialLookup,
+    ALPNProtocols: ["h2"],
+  });
+  const session = connect(endpoint, { createConnection: () => socket }).on("error", () => {});
   // Node ends a session without an error if the server only closes the connection.
   const closed = Object.assign(new Error("the member closed the connection"), { code: "EPIPE" });
   session.on("close", () => session.emit("error", closed));
   try {
     await once(session, "remoteSettings", { signal: AbortSignal.any([signal, late]) });
-    return String((session.socket as TLSSocket).getPeerX509Certificate());
+    return String(socket.getPeerX509Certificate());
   } catch (error) {
     throw late.aborted ? new Error(`no TLS handshake within ${timeoutMs / 1_000} s`) : error;
   } finally {

@@ -1,5 +1,6 @@
 /** A small Kubernetes controller runtime. See src/operator/runtime/DESIGN.md#scope. */
 
+export { ApiServerTls } from "./api-server-tls.ts";
 export { KubeCache, type KubeReader } from "./cache.ts";
 export { actSignal, type KindController, mayAct, type ReconcileResult } from "./controller.ts";
 export { Election } from "./election.ts";
@@ -17,7 +18,6 @@ export {
 export { claimName, NamespaceClaims } from "./namespace-claims.ts";
 export { isOverridden, isSameContent } from "./overridden.ts";
 export type { Resource } from "./resource.ts";
-export { acceptAddressAsName } from "./server-name.ts";
 export { timeText } from "./time.ts";
 export { Wait } from "./wait.ts";
 export { WorkQueue } from "./work-queue.ts";

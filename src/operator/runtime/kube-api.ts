@@ -3,15 +3,15 @@
  * credentials. See src/operator/runtime/DESIGN.md#informers.
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
-import { Agent, request as httpsRequest, type RequestOptions } from "node:https";
+import { request as httpsRequest, type RequestOptions } from "node:https";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { dialLookup } from "../../dns/index.ts";
 import { messageOf } from "../../lib/caught.ts";
+import { ApiServerTls } from "./api-server-tls.ts";
 import { KubeError } from "./kube-error.ts";
 import { fieldManager, type KubeObject } from "./objects.ts";
 import { builtIn, objectPath, type Resource, resourcePath } from "./resource.ts";
 import { RetryAfter } from "./retry-after.ts";
-import { acceptAddressAsName } from "./server-name.ts";
 
 export interface ListOptions {
   readonly namespace?: string | undefined;
@@ -71,7 +71,7 @@ export class KubeApi {
   readonly #config: KubeConfig;
   readonly #server: URL;
   readonly #retryAfter = new RetryAfter();
-  #agent: { readonly key: string; readonly agent: Agent } | undefined;
+  readonly #tls = new ApiServerTls();
 
   constructor(config: KubeConfig) {
     const cluster = config.getCurrentCluster();
@@ -298,35 +298,14 @@ export class KubeApi {
           }),
     };
     if (call.signal) options.signal = call.signal;
-    acceptAddressAsName(options);
-    this.#reuseConnections(options);
+    this.#tls.applyTo(options);
     const url = new URL(this.#server.pathname.replace(/\/$/, "") + call.path, this.#server);
     return exchange(url, options, body, call.timeoutMs);
   }
 
-  /**
-   * Uses a keep-alive agent, because the library's agent opens a connection for each request. New
-   * TLS credentials replace the agent.
-   */
-  #reuseConnections(options: RequestOptions): void {
-    if (this.#server.protocol !== "https:" || options.agent?.constructor !== Agent) return;
-    const { ca, cert, key, servername, rejectUnauthorized } = options;
-    const identity = [ca, cert, key, servername, rejectUnauthorized].map(String).join("|");
-    if (this.#agent?.key !== identity) {
-      // Node keeps no connection whose request brings a check that its agent lacks.
-      const { checkServerIdentity } = options;
-      const tls = { ca, cert, key, servername, rejectUnauthorized, checkServerIdentity };
-      const given = Object.fromEntries(Object.entries(tls).filter(([, v]) => v !== undefined));
-      this.#agent?.agent.destroy();
-      this.#agent = { key: identity, agent: new Agent({ keepAlive: true, ...given }) };
-    }
-    options.agent = this.#agent.agent;
-  }
-
   /** Closes idle connections. */
   close(): void {
-    this.#agent?.agent.destroy();
-    this.#agent = undefined;
+    this.#tls.close();
   }
 }
 

@@ -2,7 +2,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messageOf } from "../../lib/caught.ts";
-import { readPem } from "../../lib/secrets/pem.ts";
+import { normalizePem } from "../../lib/secrets/pem.ts";
 import { parseDuration } from "../../lib/text/duration.ts";
 import { EtcdError } from "../../proto/index.ts";
 import { JsonWebTokens, type JwtKey, type SignMethod, signMethods } from "./jwt.ts";
@@ -109,7 +109,7 @@ function parsed(
 ): KeyObject | undefined {
   if (text === undefined) return undefined;
   try {
-    return parse(readPem(text));
+    return parse(Buffer.from(normalizePem(text)));
   } catch (error) {
     return refuse(o, `${name} is not a valid PEM key: ${messageOf(error)}`);
   }

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { root } from "../../../rigs/checkout.ts";
+import { lazyCertificateParser } from "../../bundle/lazy.ts";
 import { requireKoffi } from "../../bundle/require-koffi.ts";
 import { embedThread } from "../../bundle/thread.ts";
 
@@ -74,7 +75,7 @@ export async function bundle(entry: string, cpu: string, outfile: string): Promi
     banner: { js: '"use strict";' },
     // An embedded script with a code cache cannot call import().
     supported: { "dynamic-import": false },
-    plugins: [embedAddons, requireKoffi, embedThread, quoinAsMain],
+    plugins: [embedAddons, requireKoffi, embedThread, quoinAsMain, lazyCertificateParser],
     metafile: true,
     logLevel: "warning",
   });

@@ -9,9 +9,9 @@ export function connections(
   caFile: string | undefined,
   env: Variables,
 ): { agentFor(url: URL): Agent; close(): void } {
-  const { httpAgent, httpsAgent } = httpAgents(env);
   // The token service keeps its public certificate if the storage has a private one.
-  if (caFile !== undefined) httpsAgent.options.ca = [...getCACertificates(), readCa(caFile)];
+  const ca = caFile === undefined ? undefined : [...getCACertificates(), readCa(caFile)].join("\n");
+  const { httpAgent, httpsAgent } = httpAgents(env, ca);
   return {
     agentFor: (url) => (url.protocol === "http:" ? httpAgent : httpsAgent),
     close() {

@@ -2,10 +2,11 @@
 
 import { readFileSync } from "node:fs";
 import { Agent as HttpAgent } from "node:http";
-import { Agent as HttpsAgent } from "node:https";
+import type { Agent as HttpsAgent } from "node:https";
 import { dialLookup } from "../../../dns/index.ts";
 import { messageOf } from "../../../lib/caught.ts";
-import { readPem } from "../../../lib/secrets/pem.ts";
+import { certificatesIn, pemText } from "../../../lib/secrets/pem.ts";
+import { pemDialOptions, verifyingAgent } from "../../../trust/index.ts";
 import { BackupError } from "../../errors.ts";
 import type { Variables } from "../kind.ts";
 import { proxyVariables } from "./proxy.ts";
@@ -15,23 +16,23 @@ export interface Agents {
   readonly httpsAgent: HttpsAgent;
 }
 
-/** Throws BackupError InvalidConfig. */
-export function httpAgents(env: Variables, caFile?: string): Agents {
+/** `ca` is the PEM text of all trusted CAs. Throws BackupError InvalidConfig. */
+export function httpAgents(env: Variables, ca?: string): Agents {
   const common = {
     keepAlive: true,
     maxSockets: 8,
     lookup: dialLookup,
     proxyEnv: proxyVariables(env),
   };
-  const ca = caFile === undefined ? {} : { ca: readCa(caFile) };
-  return { httpAgent: new HttpAgent(common), httpsAgent: new HttpsAgent({ ...common, ...ca }) };
+  const httpsAgent = verifyingAgent({ ...common, ...pemDialOptions({ ca }) });
+  return { httpAgent: new HttpAgent(common), httpsAgent };
 }
 
 /** Throws BackupError InvalidConfig. */
 export function readCa(file: string): string {
   let text: string;
   try {
-    text = readPem(readFileSync(file)).toString();
+    text = pemText(readFileSync(file));
   } catch (error) {
     throw new BackupError(
       "InvalidConfig",
@@ -39,7 +40,7 @@ export function readCa(file: string): string {
         "caSecretRef's Secret has the key ca.crt.",
     );
   }
-  if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
+  if (certificatesIn(text).length > 0) return text;
   throw new BackupError(
     "InvalidConfig",
     `The CA file ${file} holds no certificate in PEM form. Nothing was done; put one under ca.crt.`,

@@ -1,6 +1,7 @@
 /** Judges the failures that all remote storages share: of the network, of TLS and of a proxy. */
 
 import { messageOf } from "../../../lib/caught.ts";
+import { refusedCode } from "../../../lib/network/connection-failure.ts";
 import { type BackupError, codeOf } from "../../errors.ts";
 
 export interface Verdict {
@@ -61,7 +62,7 @@ export function networkVerdict(error: unknown, status?: number): Verdict | undef
       refusal === undefined || isBusy(refusal),
     );
   }
-  if (certificateCodes.test(code)) {
+  if (code === refusedCode || certificateCodes.test(code)) {
     return verdict(
       "DestinationUnreachable",
       "The endpoint's certificate is not trusted: put its CA into the Secret of caSecretRef, and check " +

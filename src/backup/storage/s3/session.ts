@@ -5,7 +5,7 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { type BackupError, isOf } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
-import { httpAgents } from "../remote/agents.ts";
+import { httpAgents, readCa } from "../remote/agents.ts";
 import { LockChecks } from "../remote/lock-checks.ts";
 import { defaultTiming, retry, type Timing } from "../remote/retry.ts";
 import { staticCredentials, waitForCredentials } from "./credentials.ts";
@@ -193,7 +193,7 @@ function clientConfig(options: S3Options, env: Variables, { idleMs }: Timing) {
       connectionTimeout: connectMs,
       socketTimeout: idleMs,
       // The SDK also uses these for STS, but not for the credential agents of a node or a pod.
-      ...httpAgents(env, caFile),
+      ...httpAgents(env, caFile === undefined ? undefined : readCa(caFile)),
     },
   };
 }

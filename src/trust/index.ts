@@ -1,0 +1,15 @@
+/** Decides whether a peer's certificate is trusted, for every program (src/trust/DESIGN.md). */
+export { acceptTls } from "./accept.ts";
+export { Authorities, authoritiesIn } from "./authorities.ts";
+export { allowsUsage, type ChainUsage, chainOf, maySign, verifyChain } from "./chain.ts";
+export { connectTls, type DialOptions, pemDialOptions, verifyingAgent } from "./dial.ts";
+export { CertificateError } from "./error.ts";
+export { type KeyPair, loadKeyPair } from "./key-pair.ts";
+export {
+  commonNameOf,
+  hostProblem,
+  isAddress,
+  matchesHost,
+  namesOf,
+  serverNameOf,
+} from "./names.ts";
