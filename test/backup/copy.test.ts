@@ -11,6 +11,7 @@ import type { CopyOptions } from "../../src/backup/options.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";
 import { copy } from "../../src/backup/save/copy.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
+import type { Manifest } from "../../src/backup/types.ts";
 import { verifyKey } from "../../src/backup/verify/command.ts";
 import type { Trial } from "../../src/backup/verify/verify.ts";
 import {
@@ -212,4 +213,71 @@ test("final and safety backups are copied, and neither count for retention nor f
     to.keys,
     [safety, keys[3]!, final].flatMap((key) => [key, manifestKey(key)]),
   );
+});
+
+for (const stem of ["shop/", "shop/archive-"]) {
+  const labelsOf = (digit: string) => ({
+    lineage: digit.repeat(16),
+    schedule: stem + digit.repeat(16),
+  });
+
+  /** Cluster "a" has one backup with its default schedule. Each save's clock is a day further behind. */
+  function withDefaults() {
+    const options = { ...labelsOf("a"), retention: { keepLast: 1 } };
+    const { from, to, run } = pair(options);
+    const beginnings = new Map<string, number>();
+    let saves = 0;
+    const save = (id: string, change: Partial<Manifest> = {}): string => {
+      const sequence = 100 * dayMs + ++saves;
+      const since = beginnings.get(id) ?? sequence;
+      beginnings.set(id, since);
+      return storeSound(from, (10 - saves) * dayMs, {
+        ...labelsOf(id),
+        ...(id !== "a" && { ancestors: [labelsOf("a").lineage] }),
+        origin: { sequence, line: { id, since } },
+        ...change,
+      }).key;
+    };
+    return { to, run, save, options, first: save("a") };
+  }
+
+  test(`after restores, a copy of ${stem}LINEAGE fails until it gets the flags that it names`, async () => {
+    const { to, run, save, options, first } = withDefaults();
+    save("b");
+    assert.equal((await run()).reason, "InvalidConfig");
+    assert.deepEqual(to.keys, [first, manifestKey(first)]);
+    const newest = save("c");
+    const wanted = labelsOf("c");
+    const { reason, message } = await run();
+    assert.equal(reason, "InvalidConfig");
+    assert(message.includes(`--schedule=${wanted.schedule} --lineage=${wanted.lineage} `), message);
+    for (const labels of [wanted, labelsOf("a")]) {
+      Object.assign(options, labels);
+      const { outcome, warning } = await run();
+      assert.deepEqual([outcome, warning], ["Succeeded", undefined]);
+      assert(to.objects.has(first) && to.objects.has(newest));
+    }
+    save("c");
+    save("a", { possiblyStale: true });
+    assert.equal((await run()).reason, "InvalidConfig");
+  });
+
+  test(`a copy of ${stem}LINEAGE only warns of a drill beside a living source`, async () => {
+    const { to, run, save } = withDefaults();
+    save("d");
+    const own = save("a");
+    assert.equal((await run()).warning, undefined);
+    const drill = save("d");
+    const { outcome, warning } = await run();
+    assert.equal(outcome, "Succeeded");
+    assert(warning?.includes(drill));
+    assert.deepEqual(to.keys, [own, manifestKey(own)]);
+  });
+}
+
+test("a copy of a named schedule ignores a restored cluster's other schedules", async () => {
+  const { from, run } = pair();
+  storeSound(from, 5 * dayMs, { lineage: "later", ancestors: [lineage], schedule: "shop/other" });
+  const { outcome, warning } = await run();
+  assert.deepEqual([outcome, warning], ["Succeeded", undefined]);
 });

@@ -17,6 +17,7 @@ import { BackupError } from "../errors.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
 import { type AskedCluster, compare } from "./compare.ts";
+import { defaultSchedule } from "./default-schedule.ts";
 import {
   candidatesOf,
   continuedLine,
@@ -79,13 +80,9 @@ export async function identify(
   }
 }
 
-/** An archiver has its own, so that a save's rules spare its bases. */
 function scheduleOf(o: Options, lineage: string): string | undefined {
-  const name = lineage.toLowerCase().replace(/[^a-z0-9.]/g, "-");
-  if (o.kind === "archive") return `${o.cluster.namespace}/archive-${name}`;
-  // The line may have its lineage from a user, who may have a schedule of that name.
-  const isMade = /^[\da-f]{12,16}(-[\da-f]{6})?(\.\d+)?$/.test(name);
-  return o.retention && `${o.cluster.namespace}/${isMade ? "" : "default-"}${name}`;
+  if (o.kind === "save" && o.retention === undefined) return undefined;
+  return defaultSchedule(o.kind, o.cluster.namespace, lineage);
 }
 
 async function describe(

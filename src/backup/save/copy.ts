@@ -25,6 +25,7 @@ import { retain } from "../retention/retention.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
 import { assertDistinct } from "./distinct.ts";
+import { newerLeftOut } from "./left-out.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
@@ -92,9 +93,16 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     seconds: from.steps.seconds(),
   };
   const [problem] = problems;
-  if (problem === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
-  const message = `${summary}, ${problems.length} failed. ${problem.message}`;
-  return { outcome: "Failed", reason: problem.code, message, ...figures };
+  if (problem !== undefined) {
+    const message = `${summary}, ${problems.length} failed. ${problem.message}`;
+    return { outcome: "Failed", reason: problem.code, message, ...figures };
+  }
+  const leftOut = newerLeftOut(o.schedule, first.all, all);
+  if (leftOut === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
+  const message = `${summary}. ${leftOut.message}`;
+  return leftOut.hasStopped
+    ? { outcome: "Failed", reason: "InvalidConfig", message, ...figures }
+    : { outcome: "Succeeded", message, warning: leftOut.message, ...figures };
 }
 
 /** They belong to no schedule, so no retention deletes them in either storage. */
