@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
+import type { LeaseId } from "../../../src/core/types.ts";
 import { execute, freshServer, ours, run, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 
@@ -44,6 +45,28 @@ test("etcdctl takes input as it comes", { skip }, async (t) => {
     assert.match(shell(ours("etcdctl"), endpoint, line).stdout.toString(), /^SUCCESS/);
     const { kvs } = await client.kv.get(Buffer.from([0x74, 0xff]));
     assert.deepEqual(kvs[0]?.value, Buffer.from([0x78, 0xfe]));
+  });
+
+  await t.test("txn compares a lease in each form that etcdctl prints", async () => {
+    const compare = (id: string) =>
+      execute(ours("etcdctl"), { args: [endpoint, "txn"], stdin: `lease("held") = "${id}"\n\n\n` });
+    for (const [id, ...forms] of [
+      [0x694d77aa9e38260fn, "694d77aa9e38260f", "0x694d77aa9e38260f", `${0x694d77aa9e38260fn}`],
+      [0x1234567890123456n, "1234567890123456"],
+      [2345678901234567n, "2345678901234567"],
+      [16n, "0000000000000010", "16"],
+      [-31n, "-00000000000001f"],
+    ] as const) {
+      await client.lease.grant(600, { id: id as LeaseId });
+      await client.kv.put("held", "v", { lease: id as LeaseId });
+      for (const form of forms) assert.equal((await compare(form)).stdout, "SUCCESS\n", form);
+    }
+    assert.equal((await compare("694d77aa9e38260f")).stdout, "FAILURE\n");
+    for (const form of ["1f", "ffffffffffffffff"]) {
+      const { code, stderr } = await compare(form);
+      assert.equal(code, 3);
+      assert(stderr.includes(`"${form}"`), stderr);
+    }
   });
 
   await t.test("names must be text", () => {

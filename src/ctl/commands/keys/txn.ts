@@ -8,9 +8,10 @@ import {
   type FlagSpec,
   Flags,
   parseFlags,
+  parseHexId,
   parseInteger,
 } from "../../../cli/index.ts";
-import { methods } from "../../../client/index.ts";
+import { type Client, methods } from "../../../client/index.ts";
 import type { LeaseId, Revision, Version } from "../../../core/types.ts";
 import * as rpcpb from "../../../proto/gen/rpcpb.ts";
 import { withClient } from "../../globals.ts";
@@ -40,13 +41,16 @@ export const txn: Command = {
       if (flags.bool("interactive")) out.text(`${text}\n`);
     };
     prompt("compares:");
-    const compare = block(parseCompare, false);
+    const comparisons = block(parseCompare, false);
     prompt("success requests (get, put, del):");
     const success = block(parseRequest, false);
     prompt("failure requests (get, put, del):");
     const failure = block(parseRequest, true);
-    const request = rpcpb.newTxnRequest({ compare, success, failure });
-    const answer = await withClient(invocation, (client) => client.call(methods.txn, request));
+    const answer = await withClient(invocation, async (client) => {
+      const compare: rpcpb.Compare[] = [];
+      for (const comparison of comparisons) compare.push(await resolveLease(comparison, client));
+      return client.call(methods.txn, rpcpb.newTxnRequest({ compare, success, failure }));
+    });
     printer.txn(answer);
   },
 };
@@ -72,8 +76,13 @@ function block<T>(parse: (line: string) => T, isLast: boolean): T[] {
 
 const results: Readonly<Record<string, rpcpb.CompareResult>> = { "=": 0, ">": 1, "<": 2, "!=": 3 };
 
+interface ParsedCompare extends rpcpb.Compare {
+  /** The other reading of a lease ID that is valid both in decimal and in hexadecimal. */
+  readonly hexLease?: LeaseId;
+}
+
 /** `target("key") op "value"`. */
-function parseCompare(line: string): rpcpb.Compare {
+function parseCompare(line: string): ParsedCompare {
   const match = /^([^(]*)\(\s*("(?:[^"\\]|\\.)*")\s*\)\s*(\S+)\s+("(?:[^"\\]|\\.)*")/.exec(line);
   if (match === null) throw invalidInput(`malformed comparison: ${line}`);
   const [, target, key, operator, value] = match as unknown as string[];
@@ -99,14 +108,35 @@ function parseCompare(line: string): rpcpb.Compare {
     case "val":
     case "value":
       return rpcpb.newCompare({ ...base, target: 3, value: text });
-    case "lease": {
-      const id = parseInteger(text.toString(), -(2n ** 63n), 2n ** 63n - 1n);
-      if (id === undefined) throw invalidInput(`invalid txn compare request: ${line}`);
-      return rpcpb.newCompare({ ...base, target: 4, lease: id as LeaseId });
-    }
+    case "lease":
+      return { ...rpcpb.newCompare({ ...base, target: 4 }), ...parseLease(text.toString()) };
     default:
       throw invalidInput(`malformed comparison: ${line} (unknown target ${target})`);
   }
+}
+
+/** Takes an ID as `lease grant` prints it, in 16 hexadecimal digits, or as `-w json` does, in decimal. */
+function parseLease(text: string): { lease: LeaseId; hexLease?: LeaseId } {
+  const isHex = /^[-0-7][\da-f]{15}$|^-[0-7][\da-f]{15}$/i.test(text);
+  const hexLease = isHex ? (parseHexId(text, true) as LeaseId) : undefined;
+  const lease =
+    (parseInteger(text, -(2n ** 63n), 2n ** 63n - 1n) as LeaseId | undefined) ?? hexLease;
+  if (lease === undefined) {
+    throw invalidInput(
+      `invalid lease ID ${JSON.stringify(text)}: give the 16 hexadecimal digits that "lease grant" prints, or a decimal number`,
+    );
+  }
+  return hexLease === undefined || hexLease === lease ? { lease } : { lease, hexLease };
+}
+
+/** Both forms of a generated ID can be 16 digits without a letter, so only the cluster can tell which is meant. */
+async function resolveLease(
+  { hexLease, ...compare }: ParsedCompare,
+  client: Client,
+): Promise<rpcpb.Compare> {
+  if (hexLease === undefined) return compare;
+  const { grantedTtl } = await client.call(methods.leaseTimeToLive, { id: hexLease, keys: false });
+  return grantedTtl > 0 ? { ...compare, lease: hexLease } : compare;
 }
 
 /** `put|get|del ...` with the options of those commands. */
