@@ -3,7 +3,7 @@
 import { createPrivateKey, sign, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Authority, type Issued, issueLeaf, makeAuthority } from "../src/pki/index.ts";
+import { type Authority, type Issued, issueLeaf, makeAuthority, readCertificate } from "../src/pki/index.ts";
 
 const dayMs = 24 * 3_600_000;
 const validity = () => ({
@@ -31,6 +31,12 @@ export function leaf(ca: Authority, wishes: LeafWishes = {}): Issued {
   };
   if (!wishes.expired) return issueLeaf(ca, order);
   return issueLeaf(ca, { ...order, notAfter: new Date(Date.now() - dayMs / 2) });
+}
+
+/** OpenSSL refuses this leaf of `ca`, because it names another key ID than the CA has. */
+export function leafOnlyGoAccepts(ca: Authority, wishes: LeafWishes = {}): Issued {
+  const namesake = authority(readCertificate(ca.cert).commonName);
+  return leaf({ ...namesake, key: ca.key }, wishes);
 }
 
 /** Files `NAME.crt` and `NAME.key`. */
