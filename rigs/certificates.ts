@@ -3,7 +3,13 @@
 import { createPrivateKey, sign, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Authority, type Issued, issueLeaf, makeAuthority, readCertificate } from "../src/pki/index.ts";
+import {
+  type Authority,
+  type Issued,
+  issueLeaf,
+  makeAuthority,
+  readCertificate,
+} from "../src/pki/index.ts";
 
 const dayMs = 24 * 3_600_000;
 const validity = () => ({

@@ -7,7 +7,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import {
+  authority,
+  leaf,
+  leafOnlyGoAccepts,
+  writePair,
+  writeText,
+} from "../../rigs/certificates.ts";
 import { root } from "../../rigs/checkout.ts";
 import { freePorts } from "../../rigs/free-ports.ts";
 import {
@@ -79,7 +85,9 @@ test("every example of the README is run", () => {
 /** A member with a second client URL that requires TLS and a client certificate. */
 async function newMember(program: Program): Promise<{ member: Member; urls: NodeJS.ProcessEnv }> {
   const ca = authority("ca");
-  const server = writePair(project, "server", leaf(ca));
+  // Against Quoin, the client needs the parser that is compiled into it.
+  const issue = program === quoin ? leafOnlyGoAccepts : leaf;
+  const server = writePair(project, "server", issue(ca));
   writePair(project, "client", leaf(ca));
   const flags = [
     "--bcrypt-cost=4",

@@ -14,6 +14,7 @@ import { connect as connectTls } from "node:tls";
 import {
   authority,
   leaf,
+  leafOnlyGoAccepts,
   revocationList,
   serialOf,
   writePair,
@@ -119,7 +120,8 @@ test("threads know a client's name, and use the last good certificates and revoc
     cert: Buffer.from(cert),
     key: Buffer.from(key),
   });
-  const [root, guest] = [leaf(ca, { commonName: "root" }), leaf(ca, { commonName: "guest" })];
+  const root = leaf(ca, { commonName: "root" });
+  const guest = leafOnlyGoAccepts(ca, { commonName: "guest" });
   const { certFile, keyFile } = writePair(folder, "server", leaf(ca));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const member = new Member({

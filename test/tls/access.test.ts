@@ -8,7 +8,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import tls from "node:tls";
-import { asPem, authority, leaf, leafOnlyGoAccepts, revocationList, serialOf, writePair, writeText } from "../../rigs/certificates.ts";
+import {
+  asPem,
+  authority,
+  leaf,
+  leafOnlyGoAccepts,
+  revocationList,
+  serialOf,
+  writePair,
+  writeText,
+} from "../../rigs/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import { isRevoked, readRevocationLists } from "../../src/tls/crl.ts";
 import { askFor, Rig } from "./rig.ts";
