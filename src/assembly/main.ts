@@ -67,6 +67,7 @@ import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
 import type { ClientThreads } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
+import { tryMemberTls } from "./tls-trial.ts";
 import { openTracing } from "./tracing.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
@@ -77,6 +78,7 @@ const drainMs = 400;
 const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2500 };
 /** After a stop signal, a member that is still starting exits within this time. */
 const startEndMs = 250;
+const trialDelayMsMax = 2000;
 /** Connections to each peer that are kept for frequent requests. Further requests wait for one. */
 const keptPeerSockets = 8;
 /** An idle connection closes long before the peer's timeout. */
@@ -250,6 +252,7 @@ class ServerProcess {
     await openDataFolder(disk, this.#config.dataDir);
     this.#folders.hold();
     this.#tls = await openTls(this.#config, this.#logger);
+    const tryFiles = this.#scheduleTrial();
     const dial = { tls: this.#tls.peer, localAddress: localAddress(this.#config, this.#logger) };
     const faults = await openFaults({
       env: this.#env,
@@ -318,7 +321,7 @@ class ServerProcess {
     const { convertDataDir } = this.#config;
     await convertEtcdFolder(
       { ...options, convertDataDir },
-      { ...ports, locks: this.#folders.locks },
+      { ...ports, locks: this.#folders.locks, tryCertificates: () => tryMemberTls(this.#tls) },
     );
     const booted = await boot(options, ports);
     this.#folders.watch();
@@ -338,6 +341,7 @@ class ServerProcess {
       this.#clientListeners?.logAddresses();
       this.#notifier?.ready();
       void forgetFormer(options.dataDir, ports);
+      tryFiles();
     });
     this.#logger.info("starting etcd server", {
       "local-member-id": hexId(member.id),
@@ -349,6 +353,20 @@ class ServerProcess {
     member.start();
     this.#compactor = new Compactor(member, this.#clock, this.#logger, this.#config.autoCompaction);
     this.#compactor.start();
+  }
+
+  /**
+   * Returns a function that begins the trial of the certificates. The trial waits for it, so that it
+   * does not delay the start, but not for long: bad files may be why the member never gets ready.
+   */
+  #scheduleTrial(): () => void {
+    const { promise: due, resolve: begin } = Promise.withResolvers<void>();
+    setTimeout(begin, trialDelayMsMax).unref();
+    void due.then(async () => {
+      await this.#tls.client?.logTrial();
+      await this.#tls.peer?.logTrial();
+    });
+    return begin;
   }
 
   #createTransport(

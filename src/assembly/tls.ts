@@ -20,7 +20,14 @@ export async function openTls(config: ServerConfig, logger: Logger): Promise<Mem
   checkFlags(config);
   const own = ownCertificates(config, logger);
   const peerTls = await own("peer");
-  const peer = peerTls && new TlsContexts({ files: peerTls, trustAnyone: peerTls.autoTls, logger });
+  const peer =
+    peerTls &&
+    new TlsContexts({
+      files: peerTls,
+      trustAnyone: peerTls.autoTls,
+      usages: usagesOf(config, "peer"),
+      logger,
+    });
   if (peer?.canServe) logSettings("starting with peer TLS", peerTls, logger);
   const securePeer = config.listenPeerUrls.find(isSecure);
   if (securePeer !== undefined && !peer?.canServe) {
@@ -32,6 +39,13 @@ export async function openTls(config: ServerConfig, logger: Logger): Promise<Mem
   warnOfHttp(config.listenClientUrls, clientTls, "client", logger);
   warnOfHttp(config.listenClientHttpUrls, clientTls, "client", logger);
   return { client: openClientTls(config, clientTls, logger), peer };
+}
+
+/** The roles in which a member presents the certificates of one side. */
+export function usagesOf(config: ServerConfig, side: "client" | "peer"): ("server" | "client")[] {
+  if (side === "peer") return config.listenPeerUrls.some(isSecure) ? ["server", "client"] : [];
+  const urls = [config.listenClientUrls, config.listenClientHttpUrls, config.listenMetricsUrls];
+  return urls.flat().some(isSecure) ? ["server"] : [];
 }
 
 /** The checks that need no file. */
@@ -82,7 +96,7 @@ function openClientTls(
   }
   logSettings("starting with client TLS", clientTls, logger);
   if (secure !== undefined) checkHttp2Suites(clientTls);
-  return new TlsContexts({ files: clientTls, logger });
+  return new TlsContexts({ files: clientTls, usages: usagesOf(config, "client"), logger });
 }
 
 /**

@@ -20,7 +20,7 @@ export { initDataDir } from "./boot/form-cluster.ts";
 export { refuseUnfinishedRestore } from "./boot/restored.ts";
 export { type Caller, runForCaller } from "./caller.ts";
 export { checkConversion } from "./convert/check.ts";
-export { convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
+export { type CertificateFindings, convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
 export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
 export { CallAccount, type Client } from "./fair-share/client.ts";

@@ -5,7 +5,15 @@ import tls from "node:tls";
 import { messageOf } from "../lib/caught.ts";
 import { refusedCode } from "../lib/network/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
-import { type DialOptions, hostProblem, type KeyPair, serverNameOf } from "../trust/index.ts";
+import {
+  type ChainUsage,
+  type DialOptions,
+  hostProblem,
+  type KeyPair,
+  serverNameOf,
+  type TrialResult,
+  tryCertificate,
+} from "../trust/index.ts";
 import { type RevocationList, readRevocationLists } from "./crl.ts";
 import { FilePart } from "./file-part.ts";
 import { parseAuthorities, parseKeyPair } from "./pem.ts";
@@ -26,7 +34,15 @@ interface TlsContextsOptions {
   readonly files: TlsFiles;
   /** Skip verifying the server when dialling. With auto-tls both sides are self-signed. */
   readonly trustAnyone?: boolean;
+  /** The roles in which the certificates are tried. Default: none. */
+  readonly usages?: readonly ChainUsage[];
   readonly logger: Logger;
+}
+
+interface TriedFile {
+  readonly path: string;
+  readonly usage: ChainUsage;
+  readonly result: TrialResult;
 }
 
 /**
@@ -36,6 +52,7 @@ interface TlsContextsOptions {
 export class TlsContexts implements ServingTls {
   readonly #files: TlsFiles;
   readonly #trustAnyone: boolean;
+  readonly #usages: readonly ChainUsage[];
   readonly #logger: Logger;
   readonly #shown: FilePart<KeyPair> | undefined;
   readonly #dialling: FilePart<KeyPair> | undefined;
@@ -56,6 +73,7 @@ export class TlsContexts implements ServingTls {
     const { files } = options;
     this.#files = files;
     this.#trustAnyone = options.trustAnyone ?? false;
+    this.#usages = options.usages ?? [];
     this.#logger = options.logger;
     this.#shown = pairPart(files.certFile, files.keyFile, "");
     this.#dialling =
@@ -105,10 +123,36 @@ export class TlsContexts implements ServingTls {
       if (this.#shown !== undefined) this.serverContext();
       if (before[1] !== undefined) this.dialContext();
       this.#generation++;
+      // A handshake waits for this reload, and goes first.
+      setImmediate(() => void this.logTrial());
     } catch (error) {
       [this.#serverContext, this.#dialContext, this.#serverOptions] = before;
       const fields = { error: messageOf(error) };
       this.#logger.warn("failed to use new TLS files; the former ones stay in use", fields);
+    }
+  }
+
+  /** Tries each loaded certificate in its role. Never rejects. */
+  async tryFiles(): Promise<TriedFile[]> {
+    const { certFile, clientCertFile = certFile } = this.#files;
+    const ca = this.#authorities?.value?.join("") ?? "";
+    const tried: TriedFile[] = [];
+    for (const usage of this.#usages) {
+      const path = usage === "server" ? certFile : clientCertFile;
+      const pair = (usage === "server" ? this.#shown : this.#dialling)?.value;
+      if (path === undefined || pair === undefined) continue;
+      const result = await tryCertificate({ ...pair, usage, ca, protocol: this.#protocol() });
+      tried.push({ path, usage, result });
+    }
+    return tried;
+  }
+
+  /** Warns of each certificate that fails its trial. The files stay in use. */
+  async logTrial(): Promise<void> {
+    for (const { path, usage, result } of await this.tryFiles()) {
+      if (!("cause" in result)) continue;
+      const fields = { path, role: usage, error: result.cause };
+      this.#logger.warn("a certificate failed its trial handshake", fields);
     }
   }
 
@@ -172,8 +216,6 @@ export class TlsContexts implements ServingTls {
   }
 
   #optionsWith(pair: KeyPair | undefined, verifies: boolean): ContextOptions {
-    const { minVersion, maxVersion, cipherSuites } = this.#files;
-    const ciphers = cipherList(cipherSuites);
     // Parsing the system's CAs takes half a second, so load them only when needed.
     const ca = verifies ? (this.#authorities?.value ?? tls.getCACertificates("system")) : [];
     return {
@@ -181,12 +223,20 @@ export class TlsContexts implements ServingTls {
       ca: [...ca],
       // Like Go, trust every certificate in the CA file, even if it is not a root.
       allowPartialTrustChain: true,
-      minVersion,
-      ...(maxVersion === undefined ? {} : { maxVersion }),
-      ...(ciphers === undefined ? {} : { ciphers }),
+      ...this.#protocol(),
       // Without session tickets, every connection is verified against the current files.
       // Without renegotiation, which Go lacks too, it keeps the certificate that was verified.
       secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+    };
+  }
+
+  #protocol() {
+    const { minVersion, maxVersion, cipherSuites } = this.#files;
+    const ciphers = cipherList(cipherSuites);
+    return {
+      minVersion,
+      ...(maxVersion === undefined ? {} : { maxVersion }),
+      ...(ciphers === undefined ? {} : { ciphers }),
     };
   }
 

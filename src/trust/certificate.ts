@@ -19,6 +19,8 @@ export interface CertificateFields {
   readonly pathLengthMax: number;
   /** False if it has key usages, and keyCertSign is not one of them. */
   readonly maySignCertificates: boolean;
+  /** The same for digitalSignature. Go ignores it, so only the trial asks. */
+  readonly maySignHandshakes: boolean;
   /** Object IDs. An empty list allows every usage. */
   readonly extendedUsages: readonly string[];
   /** The ID of a critical extension that Go does not handle. */
@@ -90,6 +92,7 @@ function parse(cert: X509Certificate): CertificateFields {
     isCa: constraints?.cA ?? false,
     pathLengthMax,
     maySignCertificates: keyUsage === 0 || (keyUsage & x509.KeyUsageFlags.keyCertSign) !== 0,
+    maySignHandshakes: keyUsage === 0 || (keyUsage & x509.KeyUsageFlags.digitalSignature) !== 0,
     extendedUsages: values.find((value) => value instanceof x509.ExtendedKeyUsage) ?? [],
     unhandledCritical: extensions.find((it) => it.critical && !isHandled(it.extnID))?.extnID,
     unsupported: extensions.flatMap(({ extnID }) => unsupportedNames.get(extnID) ?? [])[0],

@@ -13,3 +13,4 @@ export {
   namesOf,
   serverNameOf,
 } from "./names.ts";
+export { type TrialResult, tryCertificate } from "./trial.ts";

@@ -18,7 +18,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 
   ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "quick"],
   ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "quick"],
-  ["test/compat/convert/{folders,matrix/known}.test.ts", "ci"],
+  ["test/compat/convert/{certificates,folders,matrix/known}.test.ts", "ci"],
   ["test/compat/tracing/spans.test.ts", "quick"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],

@@ -18,8 +18,12 @@ import { crc32c } from "../../storage/wal/index.ts";
 import { refuseCopiedSnapshot } from "../copied-snapshot.ts";
 import { fileLocks } from "../file-lock.ts";
 import { listedPeerUrls } from "../peer-urls.ts";
+import { readMemberTls, readServerConfig, tryMemberTls } from "../tls-trial.ts";
 import { defragDataDir } from "./defrag.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
+
+const notTried =
+  "The certificates were not tried. If the member has TLS, add -- and then etcd's flags or its --config-file.";
 
 export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   const disk = createDisk();
@@ -31,9 +35,17 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
   return {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
     defrag: (dataDir) => defragDataDir(dataDir, readOnly),
-    checkConversion: async (paths) => {
-      await refuseCopiedSnapshot(disk, paths.dataDir);
-      return await checkConversion(paths, { disk, logger, locks: fileLocks });
+    checkConversion: async ({ dataDir, walDir }, serverFlags) => {
+      const config = serverFlags && readServerConfig(serverFlags, env);
+      const tryCertificates = async () =>
+        config
+          ? tryMemberTls(readMemberTls(config, logger))
+          : { differences: [], notes: [notTried] };
+      await refuseCopiedSnapshot(disk, dataDir);
+      return await checkConversion(
+        { dataDir, walDir: walDir ?? config?.walDir },
+        { disk, logger, locks: fileLocks, tryCertificates },
+      );
     },
     forceNew: async (options) =>
       forceNew(options, {

@@ -2,6 +2,7 @@
 import type { LeafPlan } from "../../operator/cluster/objects/index.ts";
 import { resources, type SecretRef } from "../../operator/types/index.ts";
 import { issueLeaf, isTrustedBy, readCertificate } from "../../pki/index.ts";
+import { tryCertificate } from "../../trust/index.ts";
 import { checkExists } from "../backups/storage.ts";
 import { Refusal } from "../context.ts";
 import { addSecret, type ImportDraft } from "./draft.ts";
@@ -33,8 +34,15 @@ export async function addCertificate(
   if (issued === undefined || !isTrustedBy(issued.cert, cert)) throw unfit;
   const bundle = trusted ?? roots ?? cert;
   const chain = isTrustedBy(issued.cert, bundle) ? issued.cert : issued.cert + cert;
+  const flag = leaf.side === "peer" ? "--peer-ca-secret" : "--ca-secret";
+  for (const usage of leaf.usages) {
+    const result = await tryCertificate({ usage, cert: chain, key: issued.key, ca: bundle });
+    if (result.kind !== "difference") continue;
+    throw new Refusal(
+      `name another CA with ${flag}: unlike etcd, Quoin fails a handshake with certificates from Secret ${caSecret}: ${result.cause}`,
+    );
+  }
   if (!isTrustedBy(chain, bundle)) {
-    const flag = leaf.side === "peer" ? "--peer-ca-secret" : "--ca-secret";
     throw new Refusal(
       `name another CA with ${flag}: the old members' ${leaf.side} port does not trust the one in Secret ${caSecret}`,
     );

@@ -12,6 +12,7 @@ import type {
   TlsSpec,
 } from "../../operator/types/index.ts";
 import { readCertificate } from "../../pki/index.ts";
+import { type ChainUsage, tryCertificate } from "../../trust/index.ts";
 import { Refusal } from "../context.ts";
 import { oldDomain, oldPort } from "./addresses.ts";
 import { addCertificate, unlessUnreadable } from "./certificates.ts";
@@ -29,12 +30,20 @@ interface OldTls {
   readonly trusted: string | undefined;
 }
 
+/** How to move in without a connection to that port. */
+const waysAround = {
+  peer: "add --snapshot",
+  client: "move with a snapshot file (docs/migration-snapshot.md)",
+};
+
 /** `access` is what mode Snapshot needs to reach the old members. */
 export async function translateTls(
   draft: ImportDraft,
   cluster: EtcdCluster,
 ): Promise<{ tls: TlsSpec; access: Pick<BootstrapImport, "tlsSecretRef"> }> {
   const [oldClient, oldPeer] = [await readTls(draft, "client"), await readTls(draft, "peer")];
+  await tryOldCertificate(draft, oldClient, ["server"]);
+  if (!draft.flags.snapshot) await tryOldCertificate(draft, oldPeer, ["server", "client"]);
   const clusterDomain = oldDomain(draft);
   const extraHosts = lastingHosts(draft, oldClient);
   const named = {
@@ -79,6 +88,30 @@ async function readTls(draft: ImportDraft, side: TlsSide): Promise<OldTls> {
   };
 }
 
+/** The operator and the new members will have to accept it. */
+async function tryOldCertificate(
+  draft: ImportDraft,
+  { side, isPlain, certPath, keyPath, cert, trusted = "" }: OldTls,
+  usages: readonly ChainUsage[],
+): Promise<void> {
+  if (isPlain || certPath === undefined) return;
+  const key = await readMounted(draft, keyPath, draft.context);
+  if (cert === undefined || key === undefined) {
+    draft.warnings.push(
+      `The certificate ${certPath} was not tried, because it or its key is in no Secret.`,
+    );
+    return;
+  }
+  const files = { cert: cert.content, key: key.content, ca: trusted };
+  for (const usage of usages) {
+    const result = await tryCertificate({ ...files, usage });
+    if (result.kind !== "difference") continue;
+    throw new Refusal(
+      `replace the old members' certificate ${certPath}, or ${waysAround[side]}: unlike etcd, Quoin fails a handshake with it as a ${usage}: ${result.cause}`,
+    );
+  }
+}
+
 /** The old certificate's names, such as a load balancer's, without those of the pods. */
 function lastingHosts({ set }: ImportDraft, { cert }: OldTls): string[] {
   const hosts = unlessUnreadable(() => readCertificate(String(cert?.content)).hosts) ?? [];
@@ -97,9 +130,9 @@ async function chooseSource(
   const { side } = old;
   if (old.isPlain) return { mode: "Disabled" };
   if (old.isAutomatic) {
-    const way =
-      side === "peer" ? "add --snapshot" : "move with a snapshot file (docs/migration-snapshot.md)";
-    throw new Refusal(`${way}: the old ${side} port uses auto-TLS, which has no CA to trust`);
+    throw new Refusal(
+      `${waysAround[side]}: the old ${side} port uses auto-TLS, which has no CA to trust`,
+    );
   }
   if (side === "client" && old.certPath !== undefined && !old.asksForCertificate) {
     const why = "the new members ask for a client certificate, and the old ones do not";

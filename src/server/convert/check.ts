@@ -4,7 +4,13 @@ import { isV2Key } from "../../lib/keys/reserved-keys.ts";
 import { isEtcdSnapDir, SnapshotRevisions } from "../../storage/snapshot/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { snapDirOf, walDirOf } from "../paths.ts";
-import { checkRoom, type FileLocks, hasRunningWriter, movablePaths } from "./convert.ts";
+import {
+  type ConversionPorts,
+  checkCertificates,
+  checkRoom,
+  hasRunningWriter,
+  movablePaths,
+} from "./convert.ts";
 import {
   type EtcdFolder,
   type FolderPaths,
@@ -37,9 +43,10 @@ const attemptsWhileRunning = 5;
 /** Changes nothing. Rejects with the error that a conversion would end with. */
 export async function checkConversion(
   o: FolderPaths,
-  p: FolderPorts & { readonly locks: FileLocks },
+  p: FolderPorts & ConversionPorts,
 ): Promise<ConversionReport> {
   await refuseOthers(o, p);
+  const certificateNotes = await checkCertificates(o, p);
   const paths = await movablePaths(o, (dir) => isOnMountOf(p.disk, o.dataDir, dir));
   const isRunning = await hasRunningWriter(o, p);
   const folder = await readRepeatedly(o, p, isRunning ? attemptsWhileRunning : 1);
@@ -58,6 +65,7 @@ export async function checkConversion(
       "The v2 data is kept, without its past events. It raises the v3 revision, and needs --enable-v2.",
     folder.hasAlarms && "The cluster has an alarm, which stays raised.",
     ...noticesOf(folder),
+    ...certificateNotes,
   ];
   return {
     converts: true,

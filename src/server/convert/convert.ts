@@ -29,9 +29,22 @@ export interface FileLocks {
   hasWriter(path: string): boolean;
 }
 
+/** What the trial of the member's certificates has shown. */
+export interface CertificateFindings {
+  /** Why handshakes that work with etcd would fail. Any of these stops a conversion. */
+  readonly differences: readonly string[];
+  /** Sentences about what fails for other reasons, or was not tried. */
+  readonly notes: readonly string[];
+}
+
+export interface ConversionPorts {
+  readonly locks: FileLocks;
+  tryCertificates(): Promise<CertificateFindings>;
+}
+
 type Options = FolderPaths &
   Pick<MemberOptions, "clusterId"> & { readonly convertDataDir: boolean };
-type Ports = MemberPorts & { readonly locks: FileLocks };
+type Ports = MemberPorts & ConversionPorts;
 
 /** An etcd that has just looked at the folder takes its lock well within this time. */
 const etcdStartMs = 500;
@@ -80,6 +93,7 @@ async function prepare(o: Options, p: Ports): Promise<ConversionPaths> {
   const { building } = conversionPaths(o);
   try {
     await refuseEarly(o, p);
+    await checkCertificates(o, p);
     await disk.mkdir(building);
     const paths = await movablePaths(o, (dir) => canMove(disk, building, dir));
     await writeGuard(disk, paths, "build");
@@ -116,6 +130,16 @@ async function refuseEarly(o: Options, p: Ports): Promise<void> {
     throw needsFlag(o, `. It would not convert as it is: ${messageOf(error)}`);
   });
   if (!isRestored) throw needsFlag(o);
+}
+
+/** Throws if the converted member would fail handshakes that etcd completes. Returns the notes. */
+export async function checkCertificates(
+  paths: FolderPaths,
+  ports: ConversionPorts,
+): Promise<readonly string[]> {
+  const { differences, notes } = await ports.tryCertificates();
+  if (differences[0] !== undefined) throw cannotConvert(paths, differences[0]);
+  return notes;
 }
 
 /** The log may be that of another etcd. A running one also gives up its database's lock while it defragments. */

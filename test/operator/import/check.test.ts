@@ -2,7 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
+import { leaf } from "../../../rigs/certificates.ts";
+import type { ObserveContext } from "../../../src/operator/cluster/observe/context.ts";
 import { isRolling } from "../../../src/operator/cluster/observe/import.ts";
+import { observeTls } from "../../../src/operator/cluster/observe/secrets.ts";
 import { conditionOf, type StatefulSet } from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
 import { MixedWorld } from "./mixed-world.ts";
@@ -67,6 +71,23 @@ for (const [advice, harm] of refusals) {
     );
   });
 }
+
+test("the check refuses a certificate that works only with etcd", needsOpenssl, async () => {
+  const w = new MixedWorld(3, { tls: { peer: { mode: "Secret", secretRef: { name: "own" } } } });
+  const ca = weakAuthority();
+  const { cert, key } = leaf(ca);
+  const data = { "tls.crt": btoa(cert), "tls.key": btoa(key), "ca.crt": btoa(ca.cert) };
+  w.putSecret({ apiVersion: "v1", kind: "Secret", metadata: { name: "own" }, data });
+  run(w);
+  // The model observes synchronously, and so without the trial.
+  const api = { get: async (_: unknown, __: string, name: string) => w.secrets.get(name) };
+  const { tls } = (await observeTls(w.cluster, { api } as ObserveContext))!;
+  const observed = { ...w.observe(), tls };
+  w.observe = () => observed;
+  const { problem } = reconcile(w).plan;
+  assert.equal(problem?.reason, "ImportRefused");
+  assert.match(problem.message, /Secret own.*CN=weak.*1024 bits/);
+});
 
 test("a failed check of the peer ports stays reported until it passes", () => {
   const w = new MixedWorld(3);

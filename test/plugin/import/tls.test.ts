@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
 import {
   type Authority,
   isIssuedBy,
@@ -90,6 +91,23 @@ test("a CA may have an RSA key, and any key id", async (t) => {
   const shop = withTls(mutual, {}, { cert, key: stdout });
   await shop.run(`${issuing} --secrets-only`);
   assert.ok(isIssuedBy(shop.value("server", "tls.crt"), cert));
+});
+
+test("an old certificate that works only with etcd is refused", needsOpenssl, async () => {
+  const shop = withTls(mutual, {}, weakAuthority());
+  assert.match((await shop.run(issuing)).errors, /\/client\/cert\.pem.*CN=weak.*1024 bits/s);
+});
+
+test("a CA whose certificates would work only with etcd is refused", needsOpenssl, async () => {
+  const withoutKey = mutual.filter((it) => !it.startsWith("--key-file"));
+  const shop = withTls(withoutKey, {}, weakAuthority());
+  assert.match((await shop.run(issuing)).errors, /--ca-secret.*Secret client-ca.*1024 bits/s);
+});
+
+test("an old certificate that could not be tried is named", async () => {
+  const { errors } = await withTls().run(issuing);
+  assert.match(errors, /\/peer\/cert\.pem was not tried/);
+  assert.doesNotMatch(errors, /\/client\/cert\.pem/);
 });
 
 test("cert-manager's issuer is taken from the old Secret", async () => {

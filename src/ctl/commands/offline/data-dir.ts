@@ -27,7 +27,10 @@ export interface DataDirWork {
   inspect(dataDir: string): Promise<object>;
   defrag(dataDir: string): Promise<void>;
   forceNew(options: ForceNew): Promise<object>;
-  checkConversion(paths: { dataDir: string; walDir: string | undefined }): Promise<object>;
+  checkConversion(
+    paths: { dataDir: string; walDir: string | undefined },
+    serverFlags: readonly string[] | undefined,
+  ): Promise<object>;
 }
 
 /** Loaded on demand, because it imports the storage engine. */
@@ -49,12 +52,16 @@ export function inspectCommand(load: LoadDataDirWork): Command {
 
 export function checkConversionCommand(load: LoadDataDirWork): Command {
   return {
-    use: "check-conversion --data-dir {dir} [options]",
+    use: "check-conversion --data-dir {dir} [options] [-- {etcd's flags}]",
+    about:
+      "With --, it also tries the member's certificates. It finds them as a member does: in the flags that follow, in ETCD_* variables, or in a --config-file.",
     flags: [dataDirFlag, stringFlag("wal-dir", "etcd's --wal-dir, if it has one"), reportFlag],
     run: (invocation) => {
       const walDir = invocation.flags.string("wal-dir") || undefined;
-      return answer(invocation, async (dataDir) =>
-        (await load()).checkConversion({ dataDir, walDir }),
+      const { args, dashAt } = invocation;
+      const serverFlags = dashAt === undefined ? undefined : args.slice(dashAt);
+      return answer({ ...invocation, args: args.slice(0, dashAt) }, async (dataDir) =>
+        (await load()).checkConversion({ dataDir, walDir }, serverFlags),
       );
     },
   };

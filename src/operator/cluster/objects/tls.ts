@@ -375,3 +375,30 @@ export function tlsDigestInput(cluster: EtcdCluster): unknown {
   const acceptsOld = (isMixed(cluster) && servesTls(cluster, "peer")) || undefined;
   return { client: port("client"), peer: port("peer"), ...(acceptsOld && { acceptsOld }) };
 }
+
+/** A certificate, what it is used as, and the Secret whose ca.crt has to accept it. */
+export type CertificateUse = readonly [
+  secret: string,
+  usage: "server" | "client",
+  verifier: string,
+];
+
+export function certificateUses(
+  cluster: EtcdCluster,
+  side: TlsSide,
+  source: TlsSource,
+): CertificateUse[] {
+  const member = memberSecretName(cluster, side, source);
+  const clients =
+    side === "peer"
+      ? [member]
+      : [operatorSecretName(cluster, source), clientSourceName(cluster, source)];
+  return clients.flatMap((client): CertificateUse[] =>
+    client === undefined
+      ? []
+      : [
+          [member, "server", client],
+          [client, "client", member],
+        ],
+  );
+}

@@ -38,6 +38,7 @@ import {
   verifiersOf,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
+import { tryImportSecrets } from "./import-trial.ts";
 
 /** What a Secret holds, without its private key. */
 export interface ObservedSecret {
@@ -77,6 +78,8 @@ export interface ObservedTls {
   readonly secrets: ReadonlyMap<string, ObservedSecret>;
   /** cert-manager's Certificates, by name. */
   readonly certificates: ReadonlyMap<string, KubeObject>;
+  /** Why a certificate that works with etcd fails with Quoin. Known only while an import is checked. */
+  readonly differenceFromEtcd?: string | undefined;
 }
 
 /** The operator's client certificate, key and CAs, in PEM. */
@@ -111,6 +114,7 @@ export async function observeTls(
   const tls = {
     secrets: digestSecrets(cluster, found),
     certificates: new Map(made.map((o) => [o.metadata.name, o])),
+    differenceFromEtcd: await tryImportSecrets(cluster, found),
   };
   return { tls, ...(credentials ? { credentials } : {}) };
 }

@@ -29,12 +29,13 @@ export const orSnapshot = `or set ${field}.mode to Snapshot`;
 /** Each check relies on the earlier ones. */
 const checks: Record<"Join" | "Snapshot", readonly Check[]> = {
   Join: [
+    certificates,
     (f, { endpoints }) => tlsMismatch(f, "client", endpoints[0] ?? ""),
     ...[access, version, endpoints, peerUrls, alarms, keys, v2Api, size, replicas],
     (f, _, { members }) => tlsMismatch(f, "peer", members[0]?.peerUrl ?? ""),
     ...[clientCertificates, statefulSet, services, scheduleFault],
   ],
-  Snapshot: [snapshotTls, access, version, alarms, keys, size],
+  Snapshot: [certificates, snapshotTls, access, version, alarms, keys, size],
 };
 
 export function refusal(f: Facts, asked: BootstrapImport): string | undefined {
@@ -46,6 +47,11 @@ export function refusal(f: Facts, asked: BootstrapImport): string | undefined {
 }
 
 const answersOf = (f: Facts) => [...(f.observed.import?.old?.answers.values() ?? [])];
+
+/** It comes first, because with such a certificate the old cluster only seems not to answer. */
+function certificates(f: Facts): string | undefined {
+  return f.observed.tls?.differenceFromEtcd;
+}
 
 function tlsMismatch(f: Facts, side: TlsSide, url: string): string | undefined {
   const mode = tlsOf(f.cluster)[side];

@@ -4,11 +4,11 @@ import { allowsUsage, isTrustedBy } from "../../../../pki/index.ts";
 import type { TlsSetting, TlsSource } from "../../../types/index.ts";
 import {
   askedSource,
-  clientSourceName,
+  type CertificateUse,
+  certificateUses,
   hasTls,
   isNamed,
   memberSecretName,
-  operatorSecretName,
   peerHostname,
   sourceOf,
   type TlsSide,
@@ -20,32 +20,13 @@ import { faultOf, nowMs, secretOf } from "./secrets.ts";
 export const blocked = (message: string | undefined): Plan | undefined =>
   message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);
 
-/** A certificate, what it is used as, and the Secret whose ca.crt has to accept it. */
-type Use = readonly [secret: string, usage: "server" | "client", verifier: string];
-
-function usesOf({ cluster }: Facts, side: TlsSide, source: TlsSource): Use[] {
-  const member = memberSecretName(cluster, side, source);
-  const clients =
-    side === "peer"
-      ? [member]
-      : [operatorSecretName(cluster, source), clientSourceName(cluster, source)];
-  return clients.flatMap((client): Use[] =>
-    client === undefined
-      ? []
-      : [
-          [member, "server", client],
-          [client, "client", member],
-        ],
-  );
-}
-
 /** The first Secret of this source that is missing, unreadable or expired. */
 export const missingCertificate = (
   f: Facts,
   side: TlsSide,
   source: TlsSource,
 ): string | undefined =>
-  usesOf(f, side, source)
+  certificateUses(f.cluster, side, source)
     .map(([secret]) => faultOf(f, secret))
     .find((fault) => fault !== undefined);
 
@@ -60,12 +41,12 @@ export function wrongCertificate(f: Facts, side: TlsSide, source: TlsSource): st
   if (!isNamed(secretOf(f, member)?.certificate?.hosts ?? [], name)) {
     return `Secret ${member}: its certificate needs the name ${name.replace("member", "*")}`;
   }
-  return usesOf(f, side, source)
+  return certificateUses(f.cluster, side, source)
     .map((use) => wrongUse(f, use))
     .find((fault) => fault !== undefined);
 }
 
-function wrongUse(f: Facts, [secret, usage, verifier]: Use): string | undefined {
+function wrongUse(f: Facts, [secret, usage, verifier]: CertificateUse): string | undefined {
   const { chain = "", certificate } = secretOf(f, secret) ?? {};
   // The time of a reconcile has whole seconds, and the issuer's clock may be a little ahead.
   if ((certificate?.notBeforeMs ?? 0) > nowMs(f) + 5_000) {

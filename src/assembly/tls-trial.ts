@@ -1,0 +1,56 @@
+// Tries a member's certificates before a conversion, and for its check (src/server/convert/DESIGN.md#the-trial).
+
+import { readFileSync } from "node:fs";
+import { readText } from "../lib/text/text.ts";
+import type { Logger } from "../ports/index.ts";
+import { parseServerConfig, type ServerConfig } from "../server/config/index.ts";
+import type { CertificateFindings } from "../server/index.ts";
+import { TlsContexts } from "../tls/index.ts";
+import { type MemberTls, usagesOf } from "./tls.ts";
+
+export async function tryMemberTls(tls: MemberTls): Promise<CertificateFindings> {
+  const differences: string[] = [];
+  const notes: string[] = [];
+  for (const side of ["client", "peer"] as const) {
+    const trials = (await tls[side]?.tryFiles()) ?? [];
+    if (trials.length === 0) {
+      notes.push(
+        `The ${side} port's certificates were not tried, because the flags give no certificate file or no https URL in --listen-${side}-urls.`,
+      );
+    }
+    for (const { path, usage, result } of trials) {
+      const what = `${path} as a ${usage} of the ${side} port`;
+      if (result.kind === "difference") {
+        differences.push(`unlike etcd, Quoin fails a handshake with ${what}: ${result.cause}`);
+      } else if (result.kind === "failed") {
+        notes.push(`A handshake with ${what} fails, as it may under etcd: ${result.cause}.`);
+      } else if (result.kind === "unknown-authority") {
+        notes.push(`The chain of ${what} was not tried, because no CA of that port has signed it.`);
+      }
+    }
+  }
+  return { differences, notes };
+}
+
+/** Reads flags, variables and a configuration file as a start does. Throws if a start would exit. */
+export function readServerConfig(argv: readonly string[], env: NodeJS.ProcessEnv): ServerConfig {
+  const parsed = parseServerConfig(argv, env, undefined, (path) => readText(readFileSync(path)));
+  if (parsed.kind === "config") return parsed.config;
+  const last = parsed.log.at(-1);
+  const [printed] = parsed.stderr.split("\n");
+  const why = printed || (last && `${last.msg}: ${Object.values(last.fields).join(", ")}`);
+  throw new Error(`a member would not start with the flags after --${why ? `: ${why}` : ""}`);
+}
+
+/** Unlike `openTls`, it makes no certificates for auto-TLS, and so writes nothing. */
+export function readMemberTls(config: ServerConfig, logger: Logger): MemberTls {
+  const read = (side: "client" | "peer"): TlsContexts | undefined => {
+    const files = config[`${side}Tls`];
+    const usages = usagesOf(config, side);
+    // A start reads the peers' files even if no URL uses them.
+    if (files?.certFile === undefined || (side === "client" && usages.length === 0))
+      return undefined;
+    return new TlsContexts({ files, usages, logger });
+  };
+  return { client: read("client"), peer: read("peer") };
+}

@@ -1,0 +1,31 @@
+/** Tries the new members' certificates before an import begins (src/server/convert/DESIGN.md#the-trial). */
+
+import { secretText } from "../../../lib/secrets/pem.ts";
+import { tryCertificate } from "../../../trust/index.ts";
+import { type EtcdCluster, hasFormed, type Secret } from "../../types/index.ts";
+import { certificateUses, sourceOf } from "../objects/index.ts";
+
+/** Describes the first certificate that works with etcd and not with Quoin. */
+export async function tryImportSecrets(
+  cluster: EtcdCluster,
+  secrets: readonly Secret[],
+): Promise<string | undefined> {
+  if (cluster.spec.bootstrap?.import === undefined || hasFormed(cluster.status)) return undefined;
+  const read = (name: string, field: string): string =>
+    secretText(secrets.find(({ metadata }) => metadata.name === name)?.data, field);
+  for (const side of ["client", "peer"] as const) {
+    const source = sourceOf(cluster, side);
+    if (source.mode === "Disabled" || source.mode === "Operator") continue;
+    for (const [secret, usage, verifier] of certificateUses(cluster, side, source)) {
+      const result = await tryCertificate({
+        usage,
+        cert: read(secret, "tls.crt"),
+        key: read(secret, "tls.key"),
+        ca: read(verifier, "ca.crt"),
+      });
+      if (result.kind !== "difference") continue;
+      return `Secret ${secret}: unlike etcd, Quoin fails a handshake with its certificate as a ${usage}: ${result.cause}`;
+    }
+  }
+  return undefined;
+}
