@@ -1,21 +1,27 @@
 // Starts the etcd that is imported, and looks at whatever answers behind its Service.
 
 import { createHash, randomBytes } from "node:crypto";
-import { clientTls, leaf } from "../../rigs/certificates.ts";
+import type { Recipe } from "../../rigs/certificate-recipes.ts";
+import { authority, clientTls, leaf } from "../../rigs/certificates.ts";
 import { urlHost } from "../../rigs/url-host.ts";
 import { Client, PermissionType } from "../../src/client/index.ts";
 import { type Pod, resources, type Service } from "../../src/operator/types/index.ts";
+import type { Authority, Issued } from "../../src/pki/index.ts";
 import { isReady } from "../rig/cluster.ts";
 import { api, execute, kubectl, loadImage } from "../rig/index.ts";
 import { untilLasting } from "../rig/until-lasting.ts";
 import { bitnamiObjects, rootUser } from "./bitnami.ts";
 import { domainOf, hostOf, podNames, preloadMb } from "./objects.ts";
-import { ca, plainObjects } from "./plain.ts";
+import { plainObjects } from "./plain.ts";
 
 const tools = { "3.5": "etcd35", "3.6": "etcd36", "3.7": "etcd" };
 const appUser = { name: "app", password: "of the application" };
 /** Together they are more than the 5000 entries that etcd keeps when it cuts its log. */
 const [batches, batchKeys] = [120, 50];
+const ordinaryRecipe: Recipe = {
+  authority: () => authority("old etcd"),
+  leaf: (ca, hosts) => leaf(ca, { hosts }),
+};
 
 /** 3.5 and 3.6 are releases of Bitnami's chart with a password. 3.7 is a plain StatefulSet with mutual TLS. */
 export interface Source {
@@ -23,12 +29,17 @@ export interface Source {
   readonly replicas: number;
   /** The preStop hook of 3.5 does nothing, as in Milvus's image. */
   readonly hasIdleHook?: boolean;
+  /** Makes the certificates of 3.7 and of its clients. */
+  readonly recipe?: Recipe;
 }
 
 export class OldCluster {
   readonly namespace: string;
   readonly source: Source;
   readonly #scheme: "http" | "https";
+  readonly #recipe: Recipe;
+  readonly #ca: Authority;
+  readonly #clientPair: Issued;
   /** Of the Service, from `start` on. */
   #address = "";
 
@@ -36,6 +47,9 @@ export class OldCluster {
     this.namespace = namespace;
     this.source = source;
     this.#scheme = source.version === "3.7" ? "https" : "http";
+    this.#recipe = source.recipe ?? ordinaryRecipe;
+    this.#ca = this.#recipe.authority();
+    this.#clientPair = this.#recipe.leaf(this.#ca, ["localhost"]);
   }
 
   async start(): Promise<void> {
@@ -45,7 +59,9 @@ export class OldCluster {
     await loadImage(archive);
     const release = { namespace: this.namespace, image, replicas };
     await this.apply(
-      version === "3.7" ? plainObjects(release) : bitnamiObjects(release, version, hasIdleHook),
+      version === "3.7"
+        ? plainObjects(release, this.#recipe, this.#ca)
+        : bitnamiObjects(release, version, hasIdleHook),
     );
     await this.hasPods(replicas);
     this.#address = `${urlHost((await this.#service()).spec?.clusterIP)}:2379`;
@@ -80,7 +96,7 @@ export class OldCluster {
     const login =
       this.#scheme === "http"
         ? { user: rootUser }
-        : { tls: { ...clientTls(ca, leaf(ca)), serverName } };
+        : { tls: { ...clientTls(this.#ca, this.#clientPair), serverName } };
     return new Client({
       endpoints: [`${this.#scheme}://${this.#address}`],
       requestTimeoutMs: 60_000,
@@ -91,8 +107,8 @@ export class OldCluster {
   /** The settings of e2e/tools/application. */
   get application(): object {
     const endpoint = `${this.#scheme}://etcd.${domainOf(this.namespace)}:2379`;
-    const { cert, key } = leaf(ca, { commonName: appUser.name });
-    const login = this.#scheme === "http" ? appUser : { ca: ca.cert, cert, key };
+    const { cert, key } = this.#clientPair;
+    const login = this.#scheme === "http" ? appUser : { ca: this.#ca.cert, cert, key };
     return { endpoint, address: this.#address, ...login };
   }
 

@@ -1,6 +1,7 @@
 // A StatefulSet as users write it themselves: etcd with flags, and mutual TLS for clients and peers.
 
-import { authority, leaf } from "../../rigs/certificates.ts";
+import type { Recipe } from "../../rigs/certificate-recipes.ts";
+import type { Authority } from "../../src/pki/index.ts";
 import {
   domainOf,
   fromField,
@@ -12,10 +13,8 @@ import {
   workload,
 } from "./objects.ts";
 
-export const ca = authority("old etcd");
-
 /** The Secret `etcd-ca` has the authority with its key. */
-export function plainObjects(release: Release): object[] {
+export function plainObjects(release: Release, recipe: Recipe, ca: Authority): object[] {
   const { namespace } = release;
   const host = hostOf(namespace, "$(POD_NAME)");
   const container = {
@@ -49,7 +48,7 @@ export function plainObjects(release: Release): object[] {
     ],
   };
   const hosts = [hostOf(namespace, "*"), `etcd.${domainOf(namespace)}`];
-  const { cert, key } = leaf(ca, { commonName: "etcd", hosts });
+  const { cert, key } = recipe.leaf(ca, hosts);
   const labels = { app: "etcd" };
   const volumes = [{ name: "tls", secret: { secretName: "etcd-tls" } }];
   return [

@@ -17,9 +17,9 @@ const rounds = [
   // These change nothing outside their namespace, and may kill their operator.
   {
     names: `backup backup-copy change continuous disaster found-again full-volumes helm hosting
-      import-by-hand import-kills import-single import-snapshot import-tls life long-work monitoring
-      outside pairs-certificates pairs-open pairs-password platform point-in-time quorum-loss refuse
-      readme resource-quota restore-sizes scale tls tls-switch users`,
+      import-by-hand import-kills import-recipes import-single import-snapshot import-tls life
+      long-work monitoring outside pairs-certificates pairs-open pairs-password platform
+      point-in-time quorum-loss refuse readme resource-quota restore-sizes scale tls tls-switch users`,
     hasOwnOperator: true,
   },
   // These have two namespaces or no cluster, and leave the operator alone.

@@ -119,7 +119,7 @@ async function prepareE2e(files: string[], run: Run): Promise<Job[]> {
     for (const file of files) tally.skip(file, obstacle);
     return [];
   }
-  if (size === "all") await installPackages(["prometheus", "jsonnet"]);
+  if (size === "all") await installPackages(["prometheus", "jsonnet", "openssl", "golang-cfssl"]);
   return [firstJob("e2e", run, () => runE2eFiles(files, run))];
 }
 
@@ -147,7 +147,7 @@ export const stages: readonly Stage[] = [
     },
     all: {
       tools: ["h2spec", "clientv2", "clientv3", "k8s"],
-      packages: ["zsh", "fish", "python3-etcd", "tinyproxy"],
+      packages: ["zsh", "fish", "python3-etcd", "tinyproxy", "openssl", "golang-cfssl"],
     },
   }),
   ofFolder(
