@@ -1,9 +1,9 @@
 // Sets up discovery from the flags: a client for the registry, or the system's DNS resolver.
 
-import { lookup, resolveSrv } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { Client, type TlsOptions } from "../client/index.ts";
 import { findBySrv, joinRegistry, type SrvResolver } from "../discovery/index.ts";
+import { lookUpAddress, lookUpSrv } from "../dns/index.ts";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RegistryConfig, ServerConfig, SrvConfig } from "../server/config/index.ts";
 import type { Discovery } from "../server/index.ts";
@@ -100,12 +100,4 @@ function bySrv(o: DiscoveryOptions, { domain, serviceName }: SrvConfig): Discove
   };
 }
 
-const resolver: SrvResolver = {
-  srv: (name) => resolveSrv(name),
-  address: async (host) => {
-    const all = await lookup(host, { all: true });
-    const found = all.find((a) => a.family === 4) ?? all[0];
-    if (found === undefined) throw new Error("no address");
-    return found.address;
-  },
-};
+const resolver: SrvResolver = { srv: lookUpSrv, address: lookUpAddress };

@@ -1,10 +1,10 @@
 // Compares a member's advertised peer URLs with its URLs in --initial-cluster. Source: etcd
 // pkg/netutil, URLStringsEqual.
 
-import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { type MemberUrl, parseInitialCluster, parseUrls } from "../core/membership/index.ts";
 import type { NewMember } from "../ctl/index.ts";
+import { lookUpAddress } from "../dns/index.ts";
 
 /** Whether both lists name the same addresses. Host names are resolved only if the texts differ. */
 export async function isSamePeer(
@@ -31,7 +31,7 @@ export async function listedPeerUrls(member: NewMember): Promise<readonly string
 async function resolved({ text }: MemberUrl): Promise<string> {
   const [, scheme, host = "", port] = /^(https?):\/\/([^:[]+):(\d+)$/.exec(text) ?? [];
   if (scheme === undefined || host === "localhost") return text;
-  const { address } = await lookup(host, { order: "ipv4first" }).catch(() => ({ address: host }));
+  const address = await lookUpAddress(host).catch(() => host);
   return `${scheme}://${isIP(address) === 6 ? `[${address}]` : address}:${port}`;
 }
 

@@ -1,7 +1,7 @@
 // Finds endpoints in DNS SRV records, for --discovery-srv.
 
-import { resolveSrv } from "node:dns/promises";
 import { CommandError, exitCode, type Invocation, type Output } from "../cli/index.ts";
+import { lookUpSrv } from "../dns/index.ts";
 import { goQuote } from "../lib/text/go-quote.ts";
 
 /** Resolves an SRV name to hosts and ports. Rejects with Error. */
@@ -16,7 +16,7 @@ export type LookUp = (
  */
 export async function discoverEndpoints(
   { flags, out }: Invocation,
-  lookUp: LookUp = resolveSrv,
+  lookUp: LookUp = lookUpSrv,
 ): Promise<void> {
   const domain = flags.string("discovery-srv");
   if (domain === "") return;
@@ -30,7 +30,7 @@ export async function discoverEndpoints(
 export async function lookUpEndpoints(
   { domain, suffix, allowsHttp }: { domain: string; suffix: string; allowsHttp: boolean },
   out: Output,
-  lookUp: LookUp = resolveSrv,
+  lookUp: LookUp = lookUpSrv,
 ): Promise<string[]> {
   const found: string[] = [];
   const errors: string[] = [];

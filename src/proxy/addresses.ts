@@ -1,11 +1,11 @@
 // Reads a proxy's own address and its endpoints, from flags or from DNS, and listens.
 
-import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
 import { type Invocation, UsageError } from "../cli/index.ts";
 import { dialer } from "../client/dialer/index.ts";
 import { parseEndpoint } from "../client/index.ts";
 import { type LookUp, lookUpEndpoints, readTlsFiles } from "../ctl/program/index.ts";
+import { lookUpAddresses } from "../dns/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { type HostAndPort, parseHostPort } from "../lib/network/host-port.ts";
 import { goQuote } from "../lib/text/go-quote.ts";
@@ -70,7 +70,7 @@ export async function isLoop(own: HostAndPort, endpoint: string): Promise<boolea
   const target = parseHostPort(parseEndpoint(endpoint).target);
   if (target?.port !== own.port) return false;
   const addressesOf = async (host: string): Promise<string[]> =>
-    (await lookup(host, { all: true }).catch(() => [])).map((it) => it.address);
+    (await lookUpAddresses(host).catch(() => [])).map((it) => it.address);
   const isAny = (host: string): boolean => ["", "0.0.0.0", "::"].includes(host);
   const mine = isAny(own.host)
     ? Object.values(networkInterfaces()).flatMap((list = []) => list.map((it) => it.address))

@@ -1,6 +1,7 @@
 /** Checks that a certificate matches the remote address (etcd listener_tls.go checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
 import { promises as dns } from "node:dns";
+import { lookUpAddresses, lookUpNames } from "../dns/index.ts";
 import { poolLookups } from "../pool/index.ts";
 import { matchesHost, namesOf } from "../trust/index.ts";
 
@@ -22,11 +23,11 @@ export function systemResolver(): AddressResolver {
   const running = new Map<string, Promise<string[]>>();
   const lookUp = (name: string): Promise<string[]> =>
     poolLookups
-      .run(() => dns.lookup(name, { all: true }))
+      .run(() => lookUpAddresses(name))
       .then((all) => all.map(({ address }) => address))
       .finally(() => running.delete(name));
   return {
-    reverse: (address) => resolver.reverse(address),
+    reverse: (address) => lookUpNames(address, resolver),
     forward: (name) => {
       const addresses = running.get(name) ?? lookUp(name);
       running.set(name, addresses);

@@ -1,6 +1,6 @@
 /** Binds a listening socket with Go's address semantics. */
-import { lookup } from "node:dns/promises";
 import type net from "node:net";
+import { lookUpAddress } from "../dns/index.ts";
 
 /** A TCP address or a Unix socket. An existing socket file is replaced. */
 export type Where =
@@ -23,7 +23,7 @@ export async function bind(server: net.Server, where: Where): Promise<void> {
   const { host, port, reusePort = false, ipv4Only = false } = where;
   if (ipv4Only || (host !== "0.0.0.0" && host !== "")) {
     // Node would take a name's first address, which for localhost is often ::1. Clients call 127.0.0.1.
-    const { address } = await lookup(host, { order: "ipv4first" });
+    const address = await lookUpAddress(host);
     return await listen(server, { host: address, port, reusePort });
   }
   try {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import dns from "node:dns/promises";
-import { syncBuiltinESMExports } from "node:module";
 import { mock, test } from "node:test";
 import { listedPeerUrls } from "../../src/assembly/peer-urls.ts";
 
@@ -12,9 +11,8 @@ const hosts: Record<string, string> = {
 };
 const lookup = mock.method(dns, "lookup", async (host: string) => {
   if (hosts[host] === undefined) throw new Error("ENOTFOUND");
-  return { address: hosts[host] };
+  return [{ address: hosts[host] }];
 });
-syncBuiltinESMExports();
 
 async function isAccepted(advertised: string, listed: string): Promise<boolean> {
   const member = { name: "m", dataDir: "", initialClusterToken: "", peerUrls: [advertised] };

@@ -147,7 +147,16 @@ export const stages: readonly Stage[] = [
     },
     all: {
       tools: ["h2spec", "clientv2", "clientv3", "k8s"],
-      packages: ["zsh", "fish", "python3-etcd", "tinyproxy", "openssl", "golang-cfssl"],
+      packages: [
+        "zsh",
+        "fish",
+        "python3-etcd",
+        "tinyproxy",
+        "openssl",
+        "golang-cfssl",
+        "dnsmasq-base",
+        "iproute2",
+      ],
     },
   }),
   ofFolder(
