@@ -64,8 +64,8 @@ export async function checkConversion(
     folder.v2 &&
       "The v2 data is kept, without its past events. It raises the v3 revision, and needs --enable-v2.",
     folder.hasAlarms && "The cluster has an alarm, which stays raised.",
-    ...noticesOf(folder),
     ...certificateNotes,
+    ...noticesOf(folder),
   ];
   return {
     converts: true,
