@@ -1,4 +1,4 @@
-// Tries a member's certificates before a conversion, and for its check (src/server/convert/DESIGN.md#the-trial).
+// Tries a member's certificates before a conversion, and for its check (src/trust/DESIGN.md#the-trial).
 
 import { readFileSync } from "node:fs";
 import { readText } from "../lib/text/text.ts";

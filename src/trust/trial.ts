@@ -1,4 +1,4 @@
-/** Tries a certificate in a real handshake in memory, before anyone depends on it (src/server/convert/DESIGN.md#the-trial). */
+/** Tries a certificate in a real handshake in memory, before anyone depends on it (src/trust/DESIGN.md#the-trial). */
 import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { errorOf } from "../lib/caught.ts";

@@ -1,4 +1,4 @@
-/** Tries the new members' certificates before an import begins (src/server/convert/DESIGN.md#the-trial). */
+/** Tries the new members' certificates before an import begins (src/trust/DESIGN.md#the-trial). */
 
 import { secretText } from "../../../lib/secrets/pem.ts";
 import { tryCertificate } from "../../../trust/index.ts";
