@@ -18,6 +18,7 @@ export * as usagepb from "./gen/usagepb.ts";
 export * as v3electionpb from "./gen/v3electionpb.ts";
 export * as v3lockpb from "./gen/v3lockpb.ts";
 export * as walpb from "./gen/walpb.ts";
+export { plainEncoding } from "./plain-encoding.ts";
 export * as requestText from "./request-text.ts";
 export type { ReflectedFile, ServiceMethod } from "./services.ts";
 export { ProtoError, Reader, sizeCounter, sizeHalves, sizeId, sizeU32, Writer } from "./wire.ts";

@@ -302,7 +302,10 @@ export class Reader {
     }
   }
 
-  /** Groups are obsolete, but parsers must still skip them. */
+  /**
+   * Groups are obsolete, but parsers must still skip them. Only the message's size bounds their depth,
+   * because etcd logs a client's unknown groups, and every member must be able to read that entry.
+   */
   #skipGroup(field: number): void {
     const open = [field];
     while (open.length > 0) {
@@ -311,7 +314,6 @@ export class Reader {
       if (wire === 3) open.push(tag >>> 3);
       else if (wire !== endOfGroup) this.skip(tag);
       else if (open.pop() !== tag >>> 3) throw new ProtoError("a group ends that is not open");
-      if (open.length > maxDepth) throw new ProtoError(`groups nest deeper than ${maxDepth}`);
     }
   }
 

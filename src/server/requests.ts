@@ -9,6 +9,7 @@ import {
   decodeLogEntry,
   EtcdError,
   encodeLogEntry,
+  plainEncoding,
   rpcpb,
   sizeHalves,
   sizeU32,
@@ -27,6 +28,8 @@ export interface Pending {
   /** The decoded request, so that a leader need not decode its own entry. */
   readonly request: rpcpb.InternalRaftRequest;
   readonly data: Uint8Array;
+  /** The size of `data`. If the client's message was encoded anew, it counts too: `request` points into it. */
+  readonly heldBytes: number;
   readonly expiresMs: number;
   readonly reply: Reply<unknown>;
   /** Set if the proposal may be dropped once this caller has left. */
@@ -110,6 +113,7 @@ export class PendingRequests {
       seq,
       request,
       data,
+      heldBytes: data.byteLength,
       expiresMs,
       reply,
       caller: undefined,
@@ -118,12 +122,12 @@ export class PendingRequests {
   }
 
   /**
-   * Like `add`, but reuses the client's encoded bytes. `field` is the request's field number in
-   * InternalRaftRequest, and must be below 16.
+   * Like `add`, but reuses the bytes that the client has `sent`, if all members read them alike.
+   * `field` is the request's field number in InternalRaftRequest, and must be below 16.
    */
   addEncoded(
     field: number,
-    encoded: Uint8Array,
+    sent: Uint8Array,
     request: rpcpb.InternalRaftRequest,
     expiresMs: number,
     reply: Reply<unknown>,
@@ -140,6 +144,7 @@ export class PendingRequests {
       request.header = header;
       headerBytes = rpcpb.sizeRequestHeader(header);
     }
+    const encoded = plainEncoding(request, sent);
     const before = 1 + sizeU32(encoded.byteLength);
     const after = 2 + sizeU32(headerBytes) + headerBytes;
     const size = before + encoded.byteLength + after;
@@ -157,6 +162,7 @@ export class PendingRequests {
       seq,
       request,
       data: w.bytes,
+      heldBytes: encoded === sent ? size : size + sent.byteLength,
       expiresMs,
       reply,
       caller: undefined,
@@ -180,7 +186,7 @@ export class PendingRequests {
   #register(pending: Pending): Pending {
     this.#byData.set(pending.data, pending);
     this.#bySeq.set(pending.seq, pending);
-    this.#bytes += pending.data.byteLength;
+    this.#bytes += pending.heldBytes;
     return pending;
   }
 
@@ -240,7 +246,7 @@ export class PendingRequests {
   #forget(pending: Pending): void {
     this.#byData.delete(pending.data);
     this.#bySeq.delete(pending.seq);
-    this.#bytes -= pending.data.byteLength;
+    this.#bytes -= pending.heldBytes;
   }
 }
 

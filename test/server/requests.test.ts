@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { allocateRoomy } from "../../src/lib/bytes/bytes.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { decodeLogged, PendingRequests, timeoutError } from "../../src/server/requests.ts";
+import { bytesField } from "../compat/edges/raw.ts";
 
 const request = (bytes: number): rpcpb.InternalRaftRequest => {
   const put = rpcpb.newPutRequest({ key: Buffer.from("k"), value: Buffer.alloc(bytes) });
@@ -36,6 +37,19 @@ test("addEncoded() wraps a request where it lies, if there is room, and gives th
     assert.deepEqual(data, expected.add(request(70_000), 10, () => undefined, as)?.data);
     assert.equal(data?.buffer === roomy.buffer, from === roomy);
   }
+});
+
+test("addEncoded() logs no unknown field, and counts its memory until the answer", () => {
+  const sent = Buffer.concat([
+    rpcpb.encodePutRequest(request(1).put!),
+    bytesField(15, Buffer.alloc(9000)),
+  ]);
+  const requests = new PendingRequests(1n);
+  const { data } = requests.addEncoded(4, sent, request(1), 10, () => undefined);
+  assert.deepEqual(data, new PendingRequests(1n).add(request(1), 10, () => undefined).data);
+  assert.equal(requests.bytes, data.byteLength + sent.byteLength);
+  requests.takeByData(data);
+  assert.equal(requests.bytes, 0);
 });
 
 test("decodeLogged() reads what a client may nest, which is one level deeper in the log", () => {

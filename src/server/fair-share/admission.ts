@@ -140,7 +140,7 @@ class Write implements FairJob, ClientWrite {
   }
 
   get bytes(): number {
-    return this.pending.data.byteLength;
+    return this.pending.heldBytes;
   }
 
   /** The work of applying this write, corrected by how its connection's earlier writes turned out. */

@@ -50,7 +50,7 @@ interface ProposalsOptions {
 
 /**
  * Any write can fail with TooManyRequests, RequestTooLarge, NoSpace, Corrupt, Closed, Timeout or Stopped.
- * `encoded` is the client's request, which goes into the log unchanged. `who` is the user.
+ * `encoded` must decode to the request, because it may go into the log unchanged. `who` is the user.
  * Permissions are checked when the entry is applied, with the errors of core/auth. A write whose
  * `caller` has left is dropped if Raft does not have it yet. Otherwise it is applied without its reads.
  * That holds for put, deleteRange and txn. The other requests go on without their caller.

@@ -51,22 +51,11 @@ export class Server implements AsyncDisposable {
       this.#session = connect(this.member.endpoint);
       this.#session.on("error", () => undefined);
     }
-    const stream = this.#session.request({
-      ":method": "POST",
-      ":path": path,
-      "content-type": "application/grpc",
-      te: "trailers",
-      ...options.headers,
-    });
-    for (const m of [message, ...(options.more ?? [])]) stream.write(frame(m));
-    if (options.last === undefined) stream.end();
     try {
-      return await outcome(stream, options);
+      return await call(this.#session, path, message, options);
     } catch (error) {
       const tail = this.member.logTail(5);
       throw new Error(`${this.name} ${path}: ${(error as Error).message}\n${tail}`);
-    } finally {
-      stream.close();
     }
   }
 
@@ -75,6 +64,25 @@ export class Server implements AsyncDisposable {
     await this.member[Symbol.asyncDispose]();
     rmSync(this.#folder, { recursive: true, force: true });
   }
+}
+
+/** One gRPC call with these bytes. Rejects if the answer is not gRPC. */
+export function call(
+  session: ClientHttp2Session,
+  path: string,
+  message: Uint8Array,
+  options: AskOptions = {},
+): Promise<Outcome> {
+  const stream = session.request({
+    ":method": "POST",
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+    ...options.headers,
+  });
+  for (const m of [message, ...(options.more ?? [])]) stream.write(frame(m));
+  if (options.last === undefined) stream.end();
+  return outcome(stream, options).finally(() => stream.close());
 }
 
 function frame(message: Uint8Array): Buffer {
