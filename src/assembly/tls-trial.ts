@@ -17,6 +17,13 @@ export async function tryMemberTls(tls: MemberTls): Promise<CertificateFindings>
       notes.push(
         `The ${side} port's certificates were not tried, because the flags give no certificate file or no https URL in --listen-${side}-urls.`,
       );
+      continue;
+    }
+    const crlFile = unreadRevocationFile(tls[side]);
+    if (crlFile !== undefined) {
+      notes.push(
+        `${crlFile} is unreadable or has a malformed list, so the ${side} port would refuse every certificate. etcd reads only the first list, and may serve. Check each with openssl crl before the swap.`,
+      );
     }
     for (const { path, usage, result } of trials) {
       const what = `${path} as a ${usage} of the ${side} port`;
@@ -30,6 +37,14 @@ export async function tryMemberTls(tls: MemberTls): Promise<CertificateFindings>
     }
   }
   return { differences, notes };
+}
+
+/** It stops no conversion: etcd may fail on the file too, and a running member loads a mended one. */
+function unreadRevocationFile(contexts: TlsContexts | undefined): string | undefined {
+  const state = contexts?.servingState();
+  return state?.asksForCertificates && state.revoked === undefined
+    ? state.files.crlFile
+    : undefined;
 }
 
 /** Reads flags, variables and a configuration file as a start does. Throws if a start would exit. */

@@ -4,7 +4,13 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
-import { authority, leaf, writeMemberTls, writeText } from "../../../rigs/certificates.ts";
+import {
+  authority,
+  leaf,
+  revocationList,
+  writeMemberTls,
+  writeText,
+} from "../../../rigs/certificates.ts";
 import { execute } from "../../../rigs/commands.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { Page, Shell } from "../../../rigs/manual-page.ts";
@@ -106,6 +112,23 @@ test("a certificate that fails with etcd too does not stop a conversion", needs,
   assert.match((await checkConversion(member, "--", ...flags)).stdout, /"converts":true.*expired/);
   await started(member, { ...converting, flags });
   await warnsOf(member, "expired");
+});
+
+test("the check names a revocation file that only etcd can read", needs, async (t) => {
+  const { member } = await used(t, "etcd");
+  const ca = authority("ca");
+  const { flags, read } = await withTls(member, "client", ca);
+  const list = revocationList(ca, []);
+  const write = (...lists: Buffer[]) =>
+    writeText(dirname(member.dataDir), "revoked.crl", Buffer.concat(lists));
+  flags.push(`--client-crl-file=${write(list, list.subarray(0, 9))}`);
+  await started(member, { flags });
+  await until("etcd to serve with this file", async () => (await read()).code === 0);
+
+  const check = async () => (await checkConversion(member, "--", ...flags)).stdout;
+  assert.match(await check(), /"converts":true.*revoked\.crl.*every certificate/);
+  write(list, list);
+  assert.match(await check(), /^(?!.*revoked\.crl).*"converts":true/);
 });
 
 test("a start and a reload log the cause, and the member runs on", needs, async (t) => {
