@@ -12,9 +12,9 @@ export function encodeLogEntry(request: rpcpb.InternalRaftRequest): Uint8Array {
   return request.quota === undefined ? data : Buffer.concat([Buffer.of(0), data]);
 }
 
-/** Allows one more level of nesting, since the entry wraps the client's request. Throws ProtoError. */
+/** Takes more than the decoder of a client's request does (see Reader). Throws ProtoError. */
 export function decodeLogEntry(data: Uint8Array): rpcpb.InternalRaftRequest {
-  if (!isUnskippable(data)) return rpcpb.readInternalRaftRequest(new Reader(data, 1));
+  if (!isUnskippable(data)) return rpcpb.readInternalRaftRequest(new Reader(data, "log-entry"));
   const request = rpcpb.decodeInternalRaftRequest(data.subarray(1));
   if (request.quota === undefined) throw new ProtoError("the entry needs a newer Quoin");
   return request;

@@ -27,7 +27,8 @@ const noBytes: Uint8Array = Buffer.alloc(0);
 const two32 = 4294967296;
 /** Bounds the stack that a hostile message can take (protobuf-go: 10000). */
 const maxDepth = 2000;
-const tagMax = 0xffff_ffff;
+/** The highest field number, which no message of ours has, as a tag without a wire type. */
+const unknownFieldTag = 0xffff_fff8;
 const endOfGroup = 4;
 /** Splits and joins an identifier's halves. Each step of BigInt arithmetic would allocate. */
 const idBits = new DataView(new ArrayBuffer(8));
@@ -161,12 +162,17 @@ export class Reader {
   #hi = 0;
   #depth = 0;
   readonly #depthMax: number;
+  readonly #isLogEntry: boolean;
 
-  /** `furtherDepth` allows for the levels that a log entry wraps around a client's request. */
-  constructor(bytes: Uint8Array, furtherDepth = 0) {
+  /**
+   * A log entry wraps a client's request in one more level. Its unknown fields may be malformed: etcd
+   * logs them as they came, and checks neither their numbers nor which group an end belongs to.
+   */
+  constructor(bytes: Uint8Array, kind: "message" | "log-entry" = "message") {
     this.bytes = bytes;
     this.end = bytes.byteLength;
-    this.#depthMax = maxDepth + furtherDepth;
+    this.#isLogEntry = kind === "log-entry";
+    this.#depthMax = this.#isLogEntry ? maxDepth + 1 : maxDepth;
   }
 
   /** The number and wire type of the next field. */
@@ -178,10 +184,9 @@ export class Reader {
       return first;
     }
     this.#varint();
-    if (this.#hi !== 0 || this.#lo > tagMax || this.#lo < 8) {
-      throw new ProtoError("field numbers are between 1 and 2^29-1");
-    }
-    return this.#lo;
+    if (this.#hi === 0 && this.#lo >= 8) return this.#lo;
+    if (this.#hi !== 0 && this.#isLogEntry) return unknownFieldTag + (this.#lo & 7);
+    throw new ProtoError("field numbers are between 1 and 2^29-1");
   }
 
   /** A varint's low 32 bits. */
@@ -309,11 +314,13 @@ export class Reader {
   #skipGroup(field: number): void {
     const open = [field];
     while (open.length > 0) {
-      const tag = this.tag();
+      const tag = this.#isLogEntry ? this.u32() : this.tag();
       const wire = tag & 7;
       if (wire === 3) open.push(tag >>> 3);
       else if (wire !== endOfGroup) this.skip(tag);
-      else if (open.pop() !== tag >>> 3) throw new ProtoError("a group ends that is not open");
+      else if (open.pop() !== tag >>> 3 && !this.#isLogEntry) {
+        throw new ProtoError("a group ends that is not open");
+      }
     }
   }
 
@@ -336,7 +343,7 @@ export class Reader {
         hi |= bits >>> 4;
       } else hi |= bits << (shift - 32);
       if (byte < 128) {
-        if (shift === 63 && byte > 1) break;
+        if (shift === 63 && byte > 1 && !this.#isLogEntry) break;
         this.#lo = lo >>> 0;
         this.#hi = hi >>> 0;
         return;

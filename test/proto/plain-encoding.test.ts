@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plainEncoding, rpcpb } from "../../src/proto/index.ts";
+import { decodeLogEntry, ProtoError, plainEncoding, rpcpb } from "../../src/proto/index.ts";
 import { bytesField, numberField } from "../compat/edges/raw.ts";
+import { malformedPuts } from "../compat/encodings/malformed.ts";
 
 const message = (field: number, ...parts: Buffer[]): Buffer =>
   bytesField(field, Buffer.concat(parts));
@@ -48,5 +49,13 @@ test("a negative enum in five bytes hides no other field", () => {
     const plain = wrap(numberField(field, -1n));
     assert.equal(sent.byteLength, plain.byteLength);
     assert.deepEqual(logged("txn", sent), plain);
+  }
+});
+
+test("a malformed unknown field is refused in a request, and skipped in etcd's entry", () => {
+  const plain = decodeLogEntry(message(raftFields.put, text(1, "malformed")));
+  for (const put of malformedPuts) {
+    assert.throws(() => rpcpb.decodePutRequest(put), ProtoError);
+    assert.deepEqual(decodeLogEntry(message(raftFields.put, put)), plain);
   }
 });

@@ -10,6 +10,7 @@ import { MixedCluster, needsGo as skip } from "../../process/older-etcd/rig.ts";
 import { call } from "../edges/pair.ts";
 import { bytesField, tag } from "../edges/raw.ts";
 import { Requests, role } from "./draw.ts";
+import { malformedPuts } from "./malformed.ts";
 
 const seed = Number(process.env["FUZZ_SEED"] ?? 1);
 const count = Number(process.env["FUZZ_COUNT"] ?? 300);
@@ -49,6 +50,11 @@ for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36",
     t.diagnostic(`${accepted} of ${count} requests were accepted`);
     assert.ok(accepted > count / 2);
     assert.equal((await call(toEtcd, "/etcdserverpb.KV/Put", putWithGroups(9000))).code, 0);
+    for (const put of malformedPuts) {
+      const { code } = await call(toEtcd, "/etcdserverpb.KV/Put", put);
+      assert.equal(code === 0, version !== "3.7" || put === malformedPuts.at(-1));
+      assert.deepEqual(await stateOf(ourClient), await stateOf(theirClient));
+    }
     await cluster.assertAgreement();
 
     const replaying = await cluster.add(cluster.etcd);
