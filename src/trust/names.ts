@@ -12,13 +12,23 @@ export interface Names {
 /** Node prints `DNS:a, IP Address:b`. A name that is not plain is JSON, with its commas escaped. */
 const alternative = /(?:^|, )(DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,"]*)/g;
 
+/** Never throws, because it also describes the certificates of refused peers. */
 export function namesOf(cert: X509Certificate): Names {
   const dns: string[] = [];
   const ips: string[] = [];
-  for (const [, kind, value] of (cert.subjectAltName ?? "").matchAll(alternative)) {
+  for (const [, kind, value] of printedNames(cert).matchAll(alternative)) {
     (kind === "DNS" ? dns : ips).push(value as string);
   }
   return { dns, ips };
+}
+
+/** Node throws if the extension is malformed, and anyone can present such a certificate. */
+function printedNames(cert: X509Certificate): string {
+  try {
+    return cert.subjectAltName ?? "";
+  } catch {
+    return "";
+  }
 }
 
 /** The last CN of the subject, as Go reads it; empty without one. */
@@ -57,8 +67,10 @@ export function hostProblem(cert: X509Certificate, host: string): CertificateErr
 }
 
 /** The name to send as SNI. It is no address and has no final dot (RFC 6066 section 3), or Go hangs up. */
-export const serverNameOf = (host: string): string =>
-  isAddress(host) ? "" : host.replace(/\.$/, "");
+export function serverNameOf(host: string): string {
+  const name = host.replace(/\.+$/, "");
+  return isAddress(name) ? "" : name;
+}
 
 const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, "");
 
