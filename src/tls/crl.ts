@@ -28,7 +28,16 @@ export interface RevocationList {
 /** All lists of a file in DER or PEM. Throws if one is malformed, or if there is none. */
 export function readRevocationLists(file: Buffer): RevocationList[] {
   const lists = pemLists(file) ?? derLists(file);
-  return lists.map((list) => parseList(expect(list, tagSequence)));
+  return lists.map((list, index) => numbered(index, () => parseList(expect(list, tagSequence))));
+}
+
+/** Names the list in an error, because `openssl crl` shows only the first of a file. */
+function numbered<T>(index: number, read: () => T): T {
+  try {
+    return read();
+  } catch {
+    throw malformed(`list ${index + 1} of the file is damaged; replace it`);
+  }
 }
 
 /**
@@ -36,10 +45,12 @@ export function readRevocationLists(file: Buffer): RevocationList[] {
  * issuer, because two CAs may give out the same serial number.
  */
 export function isRevoked(cert: X509Certificate, lists: readonly RevocationList[]): boolean {
-  const serial = trimZeros(cert.serialNumber);
+  const fields = itemsOf(readItem(readItem(cert.raw, 0).content, 0).content);
+  // Its bytes are compared, because Node prints a negative number with a sign.
+  const serial = serialIn(fields.find(({ tag }) => tag === tagInteger));
   return lists.some(
     ({ issuer, serials }, index) =>
-      serials.has(serial) && (index === 0 || issuer === issuerOf(cert)),
+      serials.has(serial) && (index === 0 || issuer === issuerAmong(fields)),
   );
 }
 
@@ -55,7 +66,7 @@ function pemLists(file: Buffer): Item[] | undefined {
   if (pemText(file).includes(String.fromCharCode(tagObjectId))) {
     throw malformed("the file mixes DER and PEM; convert each list with openssl crl");
   }
-  return blocks.flatMap(({ bytes }) => derLists(bytes));
+  return blocks.flatMap(({ bytes }, index) => numbered(index, () => derLists(bytes)));
 }
 
 /** One list or several in a row. Only white space may follow them. */
@@ -63,7 +74,7 @@ function derLists(bytes: Buffer): Item[] {
   const lists: Item[] = [];
   let at = 0;
   do {
-    const list = readItem(bytes, at);
+    const list = numbered(lists.length, () => readItem(bytes, at));
     lists.push(list);
     at = list.end;
   } while (bytes.subarray(at).some((byte) => byte > 0x20));
@@ -82,8 +93,7 @@ function parseList(list: Buffer): RevocationList {
 }
 
 /** The issuer is the second SEQUENCE of a TBSCertificate. */
-function issuerOf({ raw }: X509Certificate): string {
-  const fields = itemsOf(readItem(readItem(raw, 0).content, 0).content);
+function issuerAmong(fields: readonly Item[]): string {
   return comparableName(fields.filter(({ tag }) => tag === tagSequence)[1]);
 }
 
@@ -104,13 +114,13 @@ function textOf({ tag, content }: Item): string {
   return content.toString(tag === tagUtf8String ? "utf8" : "latin1").replaceAll("\0", "");
 }
 
-function serialOf(entry: Item): string {
-  const bytes = expect(itemsOf(expect(entry, tagSequence))[0], tagInteger);
-  return trimZeros(bytes.toString("hex"));
-}
+const serialOf = (entry: Item): string => serialIn(itemsOf(expect(entry, tagSequence))[0]);
 
-/** Serial numbers without leading zeros: a positive INTEGER may have one in front. */
-const trimZeros = (hex: string): string => hex.toUpperCase().replace(/^0+(?=.)/, "");
+/** Without leading zeros: a positive INTEGER may have one in front. */
+function serialIn(integer: Item | undefined): string {
+  const hex = expect(integer, tagInteger).toString("hex");
+  return hex.toUpperCase().replace(/^0+(?=.)/, "");
+}
 
 interface Item {
   readonly tag: number;
