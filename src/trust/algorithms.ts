@@ -1,9 +1,8 @@
 /** The keys and signatures that a path may use: those that Go supports, without the weak ones. */
 import type { X509Certificate } from "node:crypto";
 import { fieldsOf } from "./certificate.ts";
+import { describe } from "./names.ts";
 import { nodeCrypto } from "./node.ts";
-
-const curves = ["secp224r1", "prime256v1", "secp384r1", "secp521r1"];
 
 /** OpenSSL's minimum at Node's security level. */
 const rsaBitsMin = 2048;
@@ -28,8 +27,7 @@ const weakSignatures = new Map([
 
 export function hasKnownKey({ publicKey }: X509Certificate): boolean {
   const type = publicKey.asymmetricKeyType;
-  if (type === "ec") return curves.includes(publicKey.asymmetricKeyDetails?.namedCurve ?? "");
-  return type === "rsa" || type === "ed25519";
+  return type === "ec" || type === "rsa" || type === "ed25519";
 }
 
 export function hasKnownSignature(cert: X509Certificate, issuer: X509Certificate): boolean {
@@ -48,10 +46,25 @@ export function hasKnownSignature(cert: X509Certificate, issuer: X509Certificate
 }
 
 /** Why the key is too weak, as a sentence without its subject. */
-export function keyWeakness({ publicKey }: X509Certificate): string | undefined {
-  const bits = publicKey.asymmetricKeyDetails?.modulusLength;
+export function keyWeakness(cert: X509Certificate): string | undefined {
+  const bits = modulusBitsOf(cert);
   if (bits === undefined || bits >= rsaBitsMin) return undefined;
   return `has an RSA key of ${bits} bits; replace it with one of at least ${rsaBitsMin} bits`;
+}
+
+function modulusBitsOf(cert: X509Certificate): number | undefined {
+  try {
+    return cert.publicKey.asymmetricKeyDetails?.modulusLength;
+  } catch {
+    // A CA file may hold a certificate whose type of key OpenSSL does not know.
+    return undefined;
+  }
+}
+
+/** The same as a whole sentence, for the first of these certificates that has a weak key. */
+export function firstWeakKey(certificates: readonly X509Certificate[]): string | undefined {
+  const weak = certificates.find(keyWeakness);
+  return weak && `${describe(weak)} ${keyWeakness(weak)}`;
 }
 
 /** Why the signature is too weak, as a sentence without its subject. */

@@ -1,6 +1,6 @@
 /** The certificates that a program trusts. As in Go, they need not be self-signed. */
 import type { X509Certificate } from "node:crypto";
-import { type PemFile, pemBlocks } from "../lib/secrets/pem.ts";
+import { encodePem, type PemFile, pemBlocks } from "../lib/secrets/pem.ts";
 import { nodeCrypto } from "./node.ts";
 
 /** Parses them on first use, so a program whose peers satisfy OpenSSL never does. */
@@ -20,14 +20,14 @@ export class Authorities {
 }
 
 /**
- * The well-formed certificates of a bundle, also under OpenSSL's other labels. One that carries
+ * The well-formed certificates of a bundle, under any label, as etcd reads them. One that carries
  * OpenSSL's trust settings is left out, because those may forbid its use.
  */
 export function authoritiesIn(bundle: PemFile): X509Certificate[] {
   return pemBlocks(bundle).flatMap(({ label, bytes, isIntact }) => {
-    if (!isIntact || !/^(X509 |TRUSTED )?CERTIFICATE$/.test(label)) return [];
+    if (!isIntact) return [];
     try {
-      const cert = new (nodeCrypto().X509Certificate)(bytes);
+      const cert = new (nodeCrypto().X509Certificate)(encodePem({ label: "CERTIFICATE", bytes }));
       return label === "CERTIFICATE" || cert.raw.equals(bytes) ? [cert] : [];
     } catch {
       return [];

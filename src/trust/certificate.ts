@@ -5,6 +5,13 @@
 import type { X509Certificate } from "node:crypto";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
+import {
+  checkAlternativeName,
+  checkCurve,
+  checkDistinguishedName,
+  checkPolicies,
+  isKnownName,
+} from "./well-formed.ts";
 
 export interface CertificateFields {
   /** Both names are DER, because Go compares their bytes. */
@@ -21,8 +28,6 @@ export interface CertificateFields {
   readonly maySignCertificates: boolean;
   /** The same for digitalSignature. Go ignores it, so only the trial asks. */
   readonly maySignHandshakes: boolean;
-  /** Object IDs. An empty list allows every usage. */
-  readonly extendedUsages: readonly string[];
   /** The ID of a critical extension that Go does not handle. */
   readonly unhandledCritical: string | undefined;
   /** The name of an extension that restricts the path in a way that Go evaluates, and we do not. */
@@ -76,13 +81,23 @@ function parse(cert: X509Certificate): CertificateFields {
   if (!(version in x509.Version)) throw new Error("invalid version");
   if (!isVersion3 && extensions.length > 0) throw new Error("extensions need version 3");
   if (cert.serialNumber.startsWith("-")) throw new Error("negative serial number");
+  checkCurve(cert, parsed.tbsCertificate.subjectPublicKeyInfo);
+  checkDistinguishedName(subject);
+  checkDistinguishedName(issuer);
 
   const values = parseExtensions(extensions);
+  const names = [...(values.find((value) => value instanceof x509.SubjectAlternativeName) ?? [])];
+  for (const name of names) checkAlternativeName(name);
+  const policies = values.find((value) => value instanceof x509.CertificatePolicies);
+  if (policies !== undefined) checkPolicies(policies);
   const constraints = values.find((value) => value instanceof x509.BasicConstraints);
   const keyUsage = values.find((value) => value instanceof x509.KeyUsage)?.toNumber() ?? 0;
   const pathLengthMax = Number(constraints?.pathLenConstraint ?? Number.POSITIVE_INFINITY);
   if (pathLengthMax < 0) throw new Error("invalid basic constraints");
-  const isHandled = (id: string): boolean => schemas.has(id) || unsupportedNames.has(id);
+  const isHandled = (id: string): boolean =>
+    id === x509.id_ce_subjectAltName
+      ? names.some(isKnownName)
+      : schemas.has(id) || unsupportedNames.has(id);
   return {
     subject: Buffer.from(AsnConvert.serialize(subject)),
     issuer: Buffer.from(AsnConvert.serialize(issuer)),
@@ -93,7 +108,6 @@ function parse(cert: X509Certificate): CertificateFields {
     pathLengthMax,
     maySignCertificates: keyUsage === 0 || (keyUsage & x509.KeyUsageFlags.keyCertSign) !== 0,
     maySignHandshakes: keyUsage === 0 || (keyUsage & x509.KeyUsageFlags.digitalSignature) !== 0,
-    extendedUsages: values.find((value) => value instanceof x509.ExtendedKeyUsage) ?? [],
     unhandledCritical: extensions.find((it) => it.critical && !isHandled(it.extnID))?.extnID,
     unsupported: extensions.flatMap(({ extnID }) => unsupportedNames.get(extnID) ?? [])[0],
     signatureAlgorithm: parsed.signatureAlgorithm.algorithm,

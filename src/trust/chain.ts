@@ -143,15 +143,20 @@ function differenceFromGo(path: Path): CertificateError | undefined {
   return undefined;
 }
 
-/** A root of version 1 has no extensions with which to say that it is a CA. */
+/** A root of version 1 has no extensions with which to say that it is a CA. False for a malformed one. */
 export function maySign(cert: X509Certificate): boolean {
-  const { isVersion3, isCa, maySignCertificates } = fieldsOf(cert);
-  return (isCa || !isVersion3) && maySignCertificates;
+  try {
+    const { isVersion3, isCa, maySignCertificates } = fieldsOf(cert);
+    return (isCa || !isVersion3) && maySignCertificates;
+  } catch {
+    return false;
+  }
 }
 
 /** A certificate without extended key usages allows all (RFC 5280 4.2.1.12). */
 export function allowsUsage(cert: X509Certificate, usage: ChainUsage): boolean {
-  const allowed = fieldsOf(cert).extendedUsages;
+  // Despite its name, this property lists the extended key usages.
+  const allowed = cert.keyUsage ?? [];
   return allowed.length === 0 || allowed.includes(anyUsageId) || allowed.includes(usageIds[usage]);
 }
 

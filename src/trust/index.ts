@@ -1,5 +1,6 @@
 /** Decides whether a peer's certificate is trusted, for every program (src/trust/DESIGN.md). */
 export { acceptTls } from "./accept.ts";
+export { firstWeakKey } from "./algorithms.ts";
 export { Authorities, authoritiesIn } from "./authorities.ts";
 export { allowsUsage, type ChainUsage, chainOf, maySign, verifyChain } from "./chain.ts";
 export { connectTls, type DialOptions, pemDialOptions, verifyingAgent } from "./dial.ts";

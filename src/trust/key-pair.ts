@@ -1,8 +1,8 @@
 /** Loads a program's own certificate and key, as Go's tls.X509KeyPair does. */
 import type { KeyObject } from "node:crypto";
 import { encodePem, pemBlocks, pemProblem, privateKeyIn } from "../lib/secrets/pem.ts";
-import { keyWeakness } from "./algorithms.ts";
-import { describe } from "./names.ts";
+import { firstWeakKey } from "./algorithms.ts";
+import { authoritiesIn } from "./authorities.ts";
 import { nodeCrypto } from "./node.ts";
 
 /** A certificate with its intermediates, and its key. Both are PEM in the form that OpenSSL reads. */
@@ -14,26 +14,31 @@ export interface KeyPair {
 /**
  * Throws, in the wording of Go's crypto/tls, if an input has no PEM data or the key does not match
  * the first certificate. OpenSSL itself accepts a pair of different key types and then fails every
- * handshake. Also throws if the key is weak.
+ * handshake. Also throws if a certificate has a weak key, which OpenSSL refuses without naming it.
  */
 export function loadKeyPair(certFile: Uint8Array, keyFile: Uint8Array): KeyPair {
-  const chain = pemBlocks(certFile).filter(
+  // OpenSSL also takes an older label, which counts here only for intermediates.
+  const blocks = pemBlocks(certFile).filter(
     ({ label, isIntact, standsAlone }) =>
       isIntact && standsAlone && /^(X509 )?CERTIFICATE$/.test(label),
   );
-  if (chain[0] === undefined) {
-    throw new Error("tls: failed to find any PEM data in certificate input");
-  }
+  const first = blocks.find(({ label }) => label === "CERTIFICATE");
+  if (first === undefined) throw new Error("tls: failed to find any PEM data in certificate input");
+  const leafPem = encodePem(first);
+  const intermediatesPem = blocks
+    .slice(blocks.indexOf(first) + 1)
+    .map(encodePem)
+    .join("");
   const key = parseKey(keyFile);
-  const leaf = new (nodeCrypto().X509Certificate)(encodePem(chain[0]));
+  const leaf = new (nodeCrypto().X509Certificate)(leafPem);
   if (leaf.publicKey.asymmetricKeyType !== key.asymmetricKeyType) {
     throw new Error("tls: private key type does not match public key type");
   }
   if (!leaf.checkPrivateKey(key)) throw new Error("tls: private key does not match public key");
-  const weakness = keyWeakness(leaf);
-  if (weakness !== undefined) throw new Error(`tls: ${describe(leaf)} ${weakness}`);
+  const weakKey = firstWeakKey([leaf, ...authoritiesIn(intermediatesPem)]);
+  if (weakKey !== undefined) throw new Error(`tls: ${weakKey}`);
   return {
-    cert: Buffer.from(chain.map(encodePem).join("")),
+    cert: Buffer.from(leafPem + intermediatesPem),
     key: Buffer.from(key.export({ type: "pkcs8", format: "pem" })),
   };
 }

@@ -3,7 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { errorOf } from "../lib/caught.ts";
 import { acceptTls } from "./accept.ts";
-import { keyWeakness } from "./algorithms.ts";
+import { firstWeakKey, keyWeakness } from "./algorithms.ts";
 import { Authorities, authoritiesIn } from "./authorities.ts";
 import { fieldsOf } from "./certificate.ts";
 import { type ChainUsage, verifyChain } from "./chain.ts";
@@ -115,11 +115,6 @@ function explain(
   const blamesCa = "code" in error && error.code === "ERR_SSL_CA_KEY_TOO_SMALL";
   const cause = firstWeakKey(blamesCa ? [...chain, ...roots] : chain) ?? tls12Problem(chain, trial);
   return cause ? { kind: "difference", cause } : { kind: "failed", cause: error.message };
-}
-
-function firstWeakKey(certificates: readonly X509Certificate[]): string | undefined {
-  const weak = certificates.find(keyWeakness);
-  return weak && `${describe(weak)} ${keyWeakness(weak)}`;
 }
 
 /** Before TLS 1.3, OpenSSL serves with an elliptic key only if its key usage allows signatures. */
