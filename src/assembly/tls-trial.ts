@@ -1,6 +1,7 @@
 // Tries a member's certificates before a conversion, and for its check (src/trust/DESIGN.md#the-trial).
 
 import { readFileSync } from "node:fs";
+import { messageOf } from "../lib/caught.ts";
 import { readText } from "../lib/text/text.ts";
 import type { Logger } from "../ports/index.ts";
 import { parseServerConfig, type ServerConfig } from "../server/config/index.ts";
@@ -19,12 +20,7 @@ export async function tryMemberTls(tls: MemberTls): Promise<CertificateFindings>
       );
       continue;
     }
-    const crlFile = unreadRevocationFile(tls[side]);
-    if (crlFile !== undefined) {
-      notes.push(
-        `${crlFile} is unreadable or has a malformed list, so the ${side} port would refuse every certificate. etcd reads only the first list, and may serve. Check each with openssl crl before the swap.`,
-      );
-    }
+    notes.push(...(tls[side]?.lockouts() ?? []));
     for (const { path, usage, result } of trials) {
       const what = `${path} as a ${usage} of the ${side} port`;
       if (result.kind === "difference") {
@@ -39,18 +35,22 @@ export async function tryMemberTls(tls: MemberTls): Promise<CertificateFindings>
   return { differences, notes };
 }
 
-/** It stops no conversion: etcd may fail on the file too, and a running member loads a mended one. */
-function unreadRevocationFile(contexts: TlsContexts | undefined): string | undefined {
-  const state = contexts?.servingState();
-  return state?.asksForCertificates && state.revoked === undefined
-    ? state.files.crlFile
-    : undefined;
+interface CheckedConfig {
+  readonly config: ServerConfig;
+  /** What a start would log about the keys of the configuration file. */
+  readonly notes: readonly string[];
 }
 
 /** Reads flags, variables and a configuration file as a start does. Throws if a start would exit. */
-export function readServerConfig(argv: readonly string[], env: NodeJS.ProcessEnv): ServerConfig {
+export function readServerConfig(argv: readonly string[], env: NodeJS.ProcessEnv): CheckedConfig {
   const parsed = parseServerConfig(argv, env, undefined, (path) => readText(readFileSync(path)));
-  if (parsed.kind === "config") return parsed.config;
+  if (parsed.kind === "config") {
+    const aboutKeys = parsed.log.filter(({ fields }) => "key" in fields);
+    const notes = aboutKeys.map(
+      ({ fields }) => `The file has ${fields["key"]}. ${fields["reason"]}`,
+    );
+    return { config: parsed.config, notes };
+  }
   const last = parsed.log.at(-1);
   const [printed] = parsed.stderr.split("\n");
   const why = printed || (last && `${last.msg}: ${Object.values(last.fields).join(", ")}`);
@@ -65,7 +65,17 @@ export function readMemberTls(config: ServerConfig, logger: Logger): MemberTls {
     // A start reads the peers' files even if no URL uses them.
     if (files?.certFile === undefined || (side === "client" && usages.length === 0))
       return undefined;
-    return new TlsContexts({ files, usages, logger });
+    try {
+      return new TlsContexts({ files, usages, logger });
+    } catch (cause) {
+      // A start fails with etcd's text, which names no file.
+      const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = files;
+      const paths = [certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile].filter(
+        Boolean,
+      );
+      const message = `cannot load the ${side} port's files (${paths.join(", ")}): ${messageOf(cause)}`;
+      throw new Error(message, { cause });
+    }
   };
   return { client: read("client"), peer: read("peer") };
 }

@@ -6,8 +6,10 @@ import { messageOf } from "../lib/caught.ts";
 import { refusedCode } from "../lib/network/connection-failure.ts";
 import type { Logger } from "../ports/index.ts";
 import {
+  authoritiesIn,
   type ChainUsage,
   type DialOptions,
+  firstWeakKey,
   hostProblem,
   type KeyPair,
   serverNameOf,
@@ -147,8 +149,21 @@ export class TlsContexts implements ServingTls {
     return tried;
   }
 
+  /** Sentences about files that lock out other certificates than the member's own. */
+  lockouts(): string[] {
+    if (!this.asksForCertificates) return [];
+    const { trustedCaFile, crlFile } = this.#files;
+    const weakKey = firstWeakKey(authoritiesIn(this.#authorities?.value?.join("") ?? ""));
+    const unread = this.#revoked?.value === undefined && this.#revoked?.problem;
+    return [
+      weakKey && `All that a weak CA in ${trustedCaFile} has signed is refused: ${weakKey}.`,
+      unread && `Until ${crlFile} can be read, every certificate is refused: ${unread}.`,
+    ].filter((sentence) => typeof sentence === "string");
+  }
+
   /** Warns of each certificate that fails its trial. The files stay in use. */
   async logTrial(): Promise<void> {
+    for (const error of this.lockouts()) this.#logger.warn("TLS files lock out clients", { error });
     for (const { path, usage, result } of await this.tryFiles()) {
       if (!("cause" in result)) continue;
       const fields = { path, role: usage, error: result.cause };
@@ -245,7 +260,11 @@ export class TlsContexts implements ServingTls {
     if (look?.kind === "changed") this.#logger.info("loaded new TLS files", { path });
     if (look?.kind === "broken") {
       const fields = { path, error: look.reason };
-      this.#logger.warn("failed to load new TLS files; the former ones stay in use", fields);
+      const message =
+        files?.value === undefined
+          ? "failed to load TLS files"
+          : "failed to load new TLS files; the former ones stay in use";
+      this.#logger.warn(message, fields);
     }
     return look?.kind === "changed";
   }

@@ -35,6 +35,11 @@ export class FilePart<T> {
     return this.#value;
   }
 
+  /** Why the files could not be used at the last look. */
+  get problem(): string | undefined {
+    return this.#reason;
+  }
+
   /** Stats the files, and reads them when they look different. Blocks; never throws. */
   look(): Look<T> {
     let signature: string | undefined;

@@ -36,14 +36,15 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
     inspect: (dataDir) => inspectDataDir(dataDir, readOnly),
     defrag: (dataDir) => defragDataDir(dataDir, readOnly),
     checkConversion: async ({ dataDir, walDir }, serverFlags) => {
-      const config = serverFlags && readServerConfig(serverFlags, env);
-      const tryCertificates = async () =>
-        config
-          ? tryMemberTls(readMemberTls(config, logger))
-          : { differences: [], notes: [notTried] };
+      const given = serverFlags && readServerConfig(serverFlags, env);
+      const tryCertificates = async () => {
+        if (given === undefined) return { differences: [], notes: [notTried] };
+        const { differences, notes } = await tryMemberTls(readMemberTls(given.config, logger));
+        return { differences, notes: [...given.notes, ...notes] };
+      };
       await refuseCopiedSnapshot(disk, dataDir);
       return await checkConversion(
-        { dataDir, walDir: walDir ?? config?.walDir },
+        { dataDir, walDir: walDir ?? given?.config.walDir },
         { disk, logger, locks: fileLocks, tryCertificates },
       );
     },

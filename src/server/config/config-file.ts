@@ -145,6 +145,13 @@ function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLo
     const problem = values.set(spec, input);
     if (problem !== undefined) throw invalid(key, problem);
     setBy.set(spec, { key, input });
+    if (restrictions.has(spec) && !rows.has(name) && !isZero(value)) {
+      log.push({
+        level: "info",
+        msg: "key of the configuration file restricts access",
+        fields: { key, reason: "etcd ignores this key, and Quoin obeys it." },
+      });
+    }
   }
 }
 

@@ -114,6 +114,33 @@ test("a certificate that fails with etcd too does not stop a conversion", needs,
   await warnsOf(member, "expired");
 });
 
+test(
+  "the check names what would lock out clients, and files that it cannot load",
+  needs,
+  async (t) => {
+    const { member } = await used(t, "etcd");
+    const folder = dirname(member.dataDir);
+    const ca = authority("ca");
+    const { url, certFile, keyFile } = await withTls(member, "client", ca);
+    const checkWith = async (security: object): Promise<string> => {
+      const config = {
+        "listen-client-urls": url,
+        "advertise-client-urls": url,
+        "client-transport-security": { ...security, "allowed-cns": ["misspelt"] },
+        "trusted-ca-file": writeText(folder, "two.crt", ca.cert + weakAuthority().cert),
+      };
+      const file = writeText(folder, "etcd.json", JSON.stringify(config));
+      return (await checkConversion(member, "--", `--config-file=${file}`)).output;
+    };
+    const report = await checkWith({ "cert-file": certFile, "key-file": keyFile });
+    assert.match(report, /"converts":true.*two\.crt.*CN=weak.*1024 bits/);
+    assert.match(report, /allowed-cns\. Quoin does not read/);
+    assert.match(report, /trusted-ca-file\. etcd ignores/);
+    const swapped = await checkWith({ "cert-file": keyFile, "key-file": certFile });
+    assert.match(swapped, /client port.*member\.key.*failed to find any PEM data/);
+  },
+);
+
 test("the check names a revocation file that only etcd can read", needs, async (t) => {
   const { member } = await used(t, "etcd");
   const ca = authority("ca");
@@ -126,7 +153,7 @@ test("the check names a revocation file that only etcd can read", needs, async (
   await until("etcd to serve with this file", async () => (await read()).code === 0);
 
   const check = async () => (await checkConversion(member, "--", ...flags)).stdout;
-  assert.match(await check(), /"converts":true.*revoked\.crl.*every certificate/);
+  assert.match(await check(), /"converts":true.*revoked\.crl.*every certificate.*list 2/);
   write(list, list);
   assert.match(await check(), /^(?!.*revoked\.crl).*"converts":true/);
 });
