@@ -10,6 +10,7 @@ import {
   makeAuthority,
   readCertificate,
 } from "../src/pki/index.ts";
+import { bitString, integer, objectId, sequence, time } from "./der.ts";
 
 const dayMs = 24 * 3_600_000;
 const validity = () => ({
@@ -86,45 +87,24 @@ export const clientTls = (ca: Authority, pair: Pick<Issued, "cert" | "key">) => 
 
 export const serialOf = (pair: Issued): string => new X509Certificate(pair.cert).serialNumber;
 
+export const ecdsaWithSha256 = sequence(objectId("1.2.840.10045.4.3.2"));
+
+/** The signed part of a revocation list. The name and the serial numbers are DER. */
+export function revocationEntries(issuer: Buffer, serials: readonly Buffer[]): Buffer {
+  const now = time(new Date());
+  const entries = serials.map((serial) => sequence(serial, now));
+  const revoked = entries.length === 0 ? [] : [sequence(...entries)];
+  return sequence(integer("1"), ecdsaWithSha256, issuer, now, ...revoked);
+}
+
 /** A DER revocation list of the authority (RFC 5280 section 5.1). */
 export function revocationList(ca: Authority, serials: readonly string[]): Buffer {
-  const algorithm = item(0x30, item(0x06, Buffer.from("2a8648ce3d040302", "hex")));
-  const now = item(0x17, Buffer.from(utcTime(new Date())));
-  const entries = serials.map((hex) => item(0x30, item(0x02, integer(hex)), now));
-  const list = item(
-    0x30,
-    item(0x02, Buffer.from([1])),
-    algorithm,
-    subjectOf(new X509Certificate(ca.cert).raw),
-    now,
-    ...(entries.length === 0 ? [] : [item(0x30, ...entries)]),
-  );
-  const signature = sign("sha256", list, createPrivateKey(ca.key));
-  return item(0x30, list, algorithm, item(0x03, Buffer.from([0]), signature));
+  const list = revocationEntries(subjectOf(new X509Certificate(ca.cert).raw), serials.map(integer));
+  return sequence(list, ecdsaWithSha256, bitString(sign("sha256", list, createPrivateKey(ca.key))));
 }
 
 export const asPem = (der: Buffer): string =>
   `-----BEGIN X509 CRL-----\n${der.toString("base64")}\n-----END X509 CRL-----\n`;
-
-function item(tag: number, ...parts: Buffer[]): Buffer {
-  const content = Buffer.concat(parts);
-  const { length } = content;
-  const head =
-    length < 128
-      ? [tag, length]
-      : length < 256
-        ? [tag, 0x81, length]
-        : [tag, 0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from(head), content]);
-}
-
-function integer(hex: string): Buffer {
-  const bytes = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, "hex");
-  return (bytes[0] ?? 0) < 0x80 ? bytes : Buffer.concat([Buffer.from([0]), bytes]);
-}
-
-/** YYMMDDhhmmssZ. */
-const utcTime = (date: Date): string => `${date.toISOString().replace(/\D/g, "").slice(2, 14)}Z`;
 
 /** The subject's bytes: the fifth field after the version of a TBSCertificate. */
 function subjectOf(certificate: Buffer): Buffer {

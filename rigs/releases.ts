@@ -25,3 +25,6 @@ export const releaseBeforeIds = releases[3];
 
 /** The last release without pairs. Its handovers have no turn. */
 export const releaseBeforePairs = "bd4c2e9e";
+
+/** The last release in which OpenSSL alone judges certificates. */
+export const releaseBeforeTrust = releases[4];

@@ -1,0 +1,55 @@
+// Clients that must neither get in nor harm the server.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempDisposableSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import tls from "node:tls";
+import { authority, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { Authorities, acceptTls } from "../../src/trust/index.ts";
+import { caseNamed } from "../compat/tls/drawn/cases.ts";
+import { encodeCertificate } from "../compat/tls/drawn/certificate.ts";
+import { keyBlock, pem, Setup } from "../compat/tls/drawn/setup.ts";
+import { Rig } from "../tls/rig.ts";
+
+const ca = authority("ca");
+
+test("a stranger's certificate with malformed names is refused, and the listener goes on", async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-accept-"));
+  const { certFile, keyFile, caFile } = writeMemberTls(folder.path, ca, leaf(ca));
+  await using rig = await Rig.start({ certFile, keyFile, trustedCaFile: caFile });
+  const stranger = new Setup(caseNamed("leaf: malformed names")).leaf;
+  const cert = pem({ label: "CERTIFICATE", bytes: encodeCertificate(stranger) });
+  assert.equal(await rig.ask({ ca: ca.cert, cert, key: pem(keyBlock(stranger)) }), "refused");
+  assert.match(rig.rejections().join(), /unknown authority/);
+  assert.equal(await rig.ask({ ca: ca.cert, ...leaf(ca) }), "served");
+});
+
+test("a client without a certificate does not get in by resuming its session", async () => {
+  const options = {
+    secureContext: tls.createSecureContext({ ...leaf(ca), ca: ca.cert, sessionIdContext: "test" }),
+    authorities: new Authorities(() => [ca.cert]),
+    alertsWithoutCertificate: false,
+  };
+  await using server = createServer((connection) => {
+    const socket = acceptTls(connection, options, (problem) =>
+      socket.end(`resumed ${socket.isSessionReused()}: ${problem?.message}`),
+    );
+    socket.resume();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  let session: Buffer | undefined;
+  const ask = async (): Promise<string> => {
+    const socket = tls.connect({ host: "127.0.0.1", port, ca: ca.cert, session });
+    socket.on("session", (offered) => {
+      session = offered;
+    });
+    return (await socket.toArray()).join("");
+  };
+  assert.match(await ask(), /resumed false.*didn't provide a certificate/);
+  assert.match(await ask(), /resumed true.*didn't provide a certificate/);
+});
