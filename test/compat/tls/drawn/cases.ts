@@ -46,5 +46,14 @@ export function drawCase(seed: number): Case {
     ...oneIn(4, oddFiles),
     ...oneIn(2, [onlyGoAccepts]),
   ];
-  return [...new Set(drawn)];
+  return withoutRace([...new Set(drawn)]);
+}
+
+/**
+ * OpenSSL accepts a trusted leaf with a malformed extension, but leaves an error behind. That ends
+ * some of the connections, in the release too, so such a case has no fixed answer.
+ */
+function withoutRace(drawn: Case): Case {
+  if (!drawn.some(({ name }) => /^leaf.* trusted$/.test(name))) return drawn;
+  return drawn.filter(({ name }) => !/^leaf: (malformed|empty key usage|negative path)/.test(name));
 }

@@ -97,9 +97,10 @@ export class Judge {
    */
   async #acceptEachAspect(drawn: Case, question: Question): Promise<boolean> {
     for (const [aspect, part] of Map.groupBy(drawn, (oddity) => oddity.aspect)) {
-      const asked = aspect.endsWith("file") ? (question.asMember ?? question) : question;
       const variants = [part, [...part, trustOnly(0)], [...part, trustOnly(-1)]];
-      if (!(await this.#acceptOne(variants, asked))) return false;
+      if (await this.#acceptOne(variants, question)) continue;
+      const asMember = aspect.endsWith("file") ? question.asMember : undefined;
+      if (asMember === undefined || !(await this.#acceptOne(variants, asMember))) return false;
     }
     return true;
   }

@@ -122,9 +122,9 @@ export const intermediateRevoked = revoking("the intermediate is revoked", ({ ro
 export const oddAccess: Oddity[] = [
   allowing("allowedCns", ["other", "leaf"]),
   allowing("allowedCns", ["LEAF"]),
-  allowing("allowedHostnames", ["other.test", ordinaryHost]),
+  allowing("allowedHostnames", ["other.example", ordinaryHost]),
   allowing("allowedHostnames", [`${ordinaryHost}.`]),
-  allowing("allowedHostnames", ["other.test"]),
+  allowing("allowedHostnames", ["other.example"]),
   revoking("another is revoked", (setup) => issuersList(setup, integer("99"))),
   revoking("another is revoked, in PEM", (setup) => asPem(issuersList(setup, integer("99")))),
   revoking("the leaf is revoked", (setup) => issuersList(setup, setup.leaf.serial), true),
