@@ -45,6 +45,9 @@ const schemas = new Map<string, new () => object>([
   [x509.id_ce_subjectAltName, x509.SubjectAlternativeName],
   [x509.id_ce_cRLDistributionPoints, x509.CRLDistributionPoints],
   [x509.id_ce_certificatePolicies, x509.CertificatePolicies],
+  [x509.id_ce_nameConstraints, x509.NameConstraints],
+  [x509.id_ce_policyConstraints, x509.PolicyConstraints],
+  [x509.id_ce_policyMappings, x509.PolicyMappings],
   [x509.id_ce_inhibitAnyPolicy, x509.InhibitAnyPolicy],
   [x509.id_ce_subjectKeyIdentifier, x509.SubjectKeyIdentifier],
   [x509.id_ce_authorityKeyIdentifier, x509.AuthorityKeyIdentifier],
@@ -95,9 +98,7 @@ function parse(cert: X509Certificate): CertificateFields {
   const pathLengthMax = Number(constraints?.pathLenConstraint ?? Number.POSITIVE_INFINITY);
   if (pathLengthMax < 0) throw new Error("invalid basic constraints");
   const isHandled = (id: string): boolean =>
-    id === x509.id_ce_subjectAltName
-      ? names.some(isKnownName)
-      : schemas.has(id) || unsupportedNames.has(id);
+    id === x509.id_ce_subjectAltName ? names.some(isKnownName) : schemas.has(id);
   return {
     subject: Buffer.from(AsnConvert.serialize(subject)),
     issuer: Buffer.from(AsnConvert.serialize(issuer)),

@@ -2,9 +2,13 @@
 export const differences = {
   weakKey: { row: "An RSA key below 2048 bits", reason: /1024 bits/ },
   constraints: { row: "Constraints on names or policies", reason: /must pass "openssl verify"/ },
-  emptyKeyUsage: {
-    row: "A key usage that is empty",
-    reason: /invalid certificate|not for signing/,
+  invalidExtension: {
+    row: "An extension that only OpenSSL finds invalid",
+    reason: /invalid certificate|not for signing|no cipher suite/,
+  },
+  pinnedSignature: {
+    row: "A certificate that is trusted itself",
+    reason: /no suitable signature|certificate required|handshake failure|no cipher suite/,
   },
   oldVersion: { row: "Extensions in a certificate of version 1", reason: /need version 3/ },
   longChain: { row: "More than 16 certificates", reason: /more than 16|limit reached/ },

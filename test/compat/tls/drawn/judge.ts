@@ -18,12 +18,17 @@ interface Asked {
 
 type Verdict = { readonly outcome: string } | { readonly fault: string };
 
-/** etcd gives up on a CA file with one certificate that it cannot parse. The release uses the others. */
-const trustOnly = (index: number): Oddity => ({
-  name: "one CA alone",
-  aspect: "chain",
-  apply: (setup) => Object.assign(setup, { trusted: [setup.trusted.at(index)] }),
-});
+/**
+ * Other CA files for the same chain. etcd gives up on a file with one certificate that it cannot parse,
+ * and the release on one with a damaged block. Each uses the rest of the file where the other gives up.
+ */
+const otherCaFiles = [[0], [-1], [0, 0]].map(
+  (indexes): Oddity => ({
+    name: `the CAs ${indexes}`,
+    aspect: "chain",
+    apply: (setup) => Object.assign(setup, { trusted: indexes.map((n) => setup.trusted.at(n)) }),
+  }),
+);
 
 interface Programs {
   readonly go: Program;
@@ -97,7 +102,7 @@ export class Judge {
    */
   async #acceptEachAspect(drawn: Case, question: Question): Promise<boolean> {
     for (const [aspect, part] of Map.groupBy(drawn, (oddity) => oddity.aspect)) {
-      const variants = [part, [...part, trustOnly(0)], [...part, trustOnly(-1)]];
+      const variants = [part, ...otherCaFiles.map((other) => [...part, other])];
       if (await this.#acceptOne(variants, question)) continue;
       const asMember = aspect.endsWith("file") ? question.asMember : undefined;
       if (asMember === undefined || !(await this.#acceptOne(variants, asMember))) return false;

@@ -246,7 +246,8 @@ function differenceOf(name: string): DifferenceName | undefined {
   if (name in constraints) return "constraints";
   if (name.startsWith("version 1")) return "oldVersion";
   if (/^key usage for (encryption|certificates)/.test(name)) return "ellipticWithoutSigning";
-  if (name === "empty key usage") return "emptyKeyUsage";
+  if (["empty key usage", "malformed netscapeType"].includes(name)) return "invalidExtension";
+  if (/^(signed with (sha1|sha224|PSS and)|Ed448 key)/.test(name)) return "pinnedSignature";
   return name === "RSA-1024 key" ? "weakKey" : undefined;
 }
 

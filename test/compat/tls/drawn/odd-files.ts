@@ -29,7 +29,7 @@ const forAll: Record<string, FileForm> = {
   "content indented": replacing(/^(?=[^-\n])/gm, "  "),
   "all indented": replacing(/^(?=.)/gm, "  "),
   "all on one line": replacing(/\n/g, " "),
-  "no padding": replacing(/=/g, ""),
+  "wrong padding": replacing(/\n-----END/g, "=====$&"),
   "a stray character": replacing(/-\n./, "$&*"),
   "a comment inside": replacing(/-\n/, "$&# note\n"),
   "a header": replacing(/-\n/, "$&Comment: ours\n\n"),
