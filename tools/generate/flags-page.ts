@@ -66,7 +66,7 @@ export function flagsPage(): string {
     "Example: `--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=true`.",
     table(["Gate", "Default", "Description"], gates),
     "## Configuration file",
-    "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes, in any letter case. A duration without a unit is in nanoseconds. An item of a list may contain commas. Each key that Quoin does not read is named in a warning.",
+    "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes, in any letter case. A duration without a unit is in nanoseconds. An item of a list may contain commas. Each key that Quoin does not read is named in a warning. As in etcd, allowed names have no effect on a port that asks for no certificate.",
     "These keys of etcd work too. A dot stands for one level of nesting. They override a key with the flag's name, but overriding a restriction of access stops the start.",
     table(["Key", "Flag"], Object.entries(fileKeys).map(keyRow)),
     "These keys restrict access, and Quoin does not read them. So a value stops the start.",
