@@ -298,9 +298,9 @@ test("folders do not depend on each other in cycles", () => {
 
 test("files do not import each other in cycles, not even for types", () => {
   const edges = new Map<string, Set<string>>();
-  for (const { file, imports } of sources) {
-    const targets = imports.map((it) => it.target);
-    edges.set(file, new Set(targets.filter((target) => target.startsWith("src/"))));
+  const runner = others.filter(({ file }) => file.startsWith("tools/test-runner/"));
+  for (const { file, imports } of [...sources, ...runner]) {
+    edges.set(file, new Set(imports.map((it) => it.target)));
   }
   none(cycles(edges));
 });

@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import { firstRelease, latestRelease, releaseBeforeQuotas } from "../../rigs/releases.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { runInOrder } from "./pool.ts";
-import type { Run } from "./stages.ts";
+import type { Run } from "./run.ts";
 import { jobsOf } from "./test-files.ts";
 
 /** Enough to keep two processors busy. More would only bring the tests nearer to their deadlines. */

@@ -11,8 +11,9 @@ import { watchProcessors } from "../../rigs/processors.ts";
 import { killMarked, watchLeftovers } from "./leftovers.ts";
 import { Passes } from "./passes.ts";
 import { type Job, runInOrder, runPool } from "./pool.ts";
+import type { Run } from "./run.ts";
 import type { Size } from "./sizes.ts";
-import { type Run, type Stage, stages } from "./stages.ts";
+import { type Stage, stages } from "./stages.ts";
 import { line, say, Tally } from "./tally.ts";
 
 /** CI kills a run after 90 minutes. Stopping earlier lets the runner report what was running. */

@@ -5,22 +5,11 @@ import { root } from "../../rigs/checkout.ts";
 import { buildTools, execute } from "../../rigs/commands.ts";
 import { check, goObstacle, installPackages } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
-import type { Passes } from "./passes.ts";
 import type { Job } from "./pool.ts";
+import type { Run } from "./run.ts";
 import { includes, type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
-import type { Tally } from "./tally.ts";
 import { jobsOf } from "./test-files.ts";
-
-export interface Run {
-  readonly size: Size;
-  readonly tally: Tally;
-  readonly signal: AbortSignal;
-  /** What TEST_MARK begins with in the processes of this run. */
-  readonly mark: string;
-  /** Only a run that can be resumed has them. */
-  readonly passes: Passes | undefined;
-}
 
 export interface Stage {
   readonly name: string;

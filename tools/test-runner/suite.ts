@@ -10,7 +10,7 @@ import { linkPrograms, type RowName } from "../etcd-suite/rows.ts";
 import { runRow } from "../etcd-suite/run-row.ts";
 import { listTests } from "../etcd-suite/run-test.ts";
 import { goObstacle } from "./commands.ts";
-import type { Run } from "./stages.ts";
+import type { Run } from "./run.ts";
 import { say } from "./tally.ts";
 import { takeOver } from "./test-files.ts";
 

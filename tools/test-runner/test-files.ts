@@ -3,7 +3,7 @@
 import { recordDuration, secondsOf } from "./durations.ts";
 import { groupsOf } from "./groups.ts";
 import type { Job } from "./pool.ts";
-import type { Run } from "./stages.ts";
+import type { Run } from "./run.ts";
 import { runProcess } from "./test-process.ts";
 
 /** Counts what an earlier run has passed under this name, if anything. */

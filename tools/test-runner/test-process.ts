@@ -7,7 +7,7 @@ import type { TestEvent } from "node:test/reporters";
 import { inspect } from "node:util";
 import { root } from "../../rigs/checkout.ts";
 import { killMarked } from "./leftovers.ts";
-import type { Run } from "./stages.ts";
+import type { Run } from "./run.ts";
 import { say } from "./tally.ts";
 
 /** If a test exceeds its timeout by this share, its event loop is blocked and its process is killed. */
