@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# run.sh [--quick|--ci|--all] [STAGE...]: what `npm test` does. Installs missing dependencies,
-# and runs the tests. CONTRIBUTING.md describes the sizes and the stages.
+# run.sh [ARGUMENT...]: what `npm test` does. Installs missing dependencies, and runs the tests.
+# docs/testing.md describes the arguments.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . tools/set-up.sh

@@ -42,7 +42,7 @@ const roundOf = (file: string): (typeof rounds)[number] | undefined =>
   rounds.find(({ names }) => names.split(/\s+/).includes(basename(file, ".e2e.ts")));
 
 /** Starts the test cluster, runs the files on it, and removes it. */
-export async function runE2eFiles(files: string[], run: Run): Promise<void> {
+export async function runE2eFiles(files: readonly string[], run: Run): Promise<void> {
   const byRound = Map.groupBy(files, roundOf);
   const plan = [...rounds, undefined].map((round) => ({
     round,

@@ -1,6 +1,6 @@
-// `npm test -- [--quick|--ci|--all] [STAGE...]`: runs the tests of one size, and closes with one line,
+// `npm test`: runs the tests that the arguments select (selection.ts), and closes with one line,
 // `N passed, N failed, N skipped`. The exit code is 1 when something failed, 2 for a wrong argument.
-// A stage that is named without a size runs all its files. `--all --resume` continues the last `--all`.
+// `--all --resume` continues the last `--all`.
 
 import { existsSync, mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { join } from "node:path";
@@ -12,18 +12,11 @@ import { killMarked, watchLeftovers } from "./leftovers.ts";
 import { Passes } from "./passes.ts";
 import { type Job, runInOrder, runPool } from "./pool.ts";
 import type { Run } from "./run.ts";
-import type { Size } from "./sizes.ts";
-import { type Stage, stages } from "./stages.ts";
+import { type SelectedStage, type Selection, select, usage } from "./selection.ts";
 import { line, say, Tally } from "./tally.ts";
 
 /** CI kills a run after 90 minutes. Stopping earlier lets the runner report what was running. */
 const ciBudgetMinutes = 85;
-
-const sizeFlags: Readonly<Record<string, Size>> = {
-  "--quick": "quick",
-  "--ci": "ci",
-  "--all": "all",
-};
 
 const progressEveryMs = 15_000;
 
@@ -31,24 +24,27 @@ const progressEveryMs = 15_000;
  * The test cluster would make other tests miss their deadlines, so it comes last. The simulator has its
  * own clock, and can use the time in which the cluster waits.
  */
-function inTurns(selected: readonly Stage[]): (readonly Stage[])[] {
-  const last = selected.some(({ name }) => name === "e2e") ? ["sim", "e2e"] : [];
+function inTurns(selected: readonly SelectedStage[]): (readonly SelectedStage[])[] {
+  const last = selected.some(({ stage }) => stage.name === "e2e") ? ["sim", "e2e"] : [];
   return [false, true]
-    .map((isLast) => selected.filter(({ name }) => last.includes(name) === isLast))
+    .map((isLast) => selected.filter(({ stage }) => last.includes(stage.name) === isLast))
     .filter((turn) => turn.length > 0);
 }
 
-const namesOf = (turn: readonly Stage[]): string => turn.map(({ name }) => name).join(", ");
+const namesOf = (turn: readonly SelectedStage[]): string =>
+  turn.map(({ stage }) => stage.name).join(", ");
 
-async function runTogether(turn: readonly Stage[], run: Run): Promise<void> {
+async function runTogether(turn: readonly SelectedStage[], run: Run): Promise<void> {
   const { tally, signal } = run;
   const before = { ...tally.counts };
   const started = performance.now();
   const processors = watchProcessors();
   const [pooled, onCluster]: [Job[], Job[]] = [[], []];
-  for (const { name, prepare } of turn) {
+  for (const { stage, files } of turn) {
+    const { name, prepare } = stage;
     try {
-      if (!signal.aborted) (name === "e2e" ? onCluster : pooled).push(...(await prepare(run)));
+      if (!signal.aborted)
+        (name === "e2e" ? onCluster : pooled).push(...(await prepare(files, run)));
     } catch (error) {
       tally.fail(name, error instanceof Error ? error.message : String(error));
     }
@@ -75,38 +71,16 @@ function percent(share: number): string {
   return `${(100 * share).toFixed(0)} %`;
 }
 
-interface Selection extends Pick<Run, "size" | "passes"> {
-  readonly selected: readonly Stage[];
-}
-
-const usage = `usage: npm test -- [${Object.keys(sizeFlags).join("|")}] [${stages.map(({ name }) => name).join("|")}]...
-       npm run test:all -- --resume
-       node_modules/.bin/node --test FILE`;
-
-/** Throws if an argument is unknown, or if the arguments select no test. */
-function select(args: string[]): Selection {
-  const names = args.filter((arg) => !Object.hasOwn(sizeFlags, arg) && arg !== "--resume");
-  const flag = args.findLast((arg) => Object.hasOwn(sizeFlags, arg));
-  const size = sizeFlags[flag ?? ""] ?? (names.length > 0 ? "all" : "quick");
-  const ofSize = stages.filter((stage) => stage.hasTests(size));
-  const unknown = names.filter((name) => !ofSize.some((stage) => stage.name === name));
-  if (unknown.length > 0) {
-    throw new Error(`no option or stage called ${unknown.join(", ")} in --${size}\n${usage}`);
-  }
-  // Without `--`, npm takes the flag for one of its settings.
-  const resumes = args.includes("--resume") || process.env["npm_config_resume"] === "true";
-  // A run of single stages must not erase the record of a whole one.
-  const isRecorded =
-    flag === "--all" && (resumes || names.length === 0) && existsSync(join(root, ".git"));
+/** The record for `--resume`, if this run keeps one. Throws if the run cannot resume as asked. */
+function openPasses({ size, isPartial }: Selection, resumes: boolean): Passes | undefined {
+  // A run of single stages or paths must not erase the record of a whole one.
+  const isRecorded = size === "all" && (resumes || !isPartial) && existsSync(join(root, ".git"));
   if (resumes && !isRecorded) throw new Error("only `npm run test:all` in a git clone can resume");
-  return {
-    size,
-    passes: isRecorded ? new Passes(root, resumes) : undefined,
-    selected: ofSize.filter(({ name }) => names.length === 0 || names.includes(name)),
-  };
+  return isRecorded ? new Passes(root, resumes) : undefined;
 }
 
-async function main({ size, passes, selected }: Selection): Promise<number> {
+async function main(selection: Selection, passes: Passes | undefined): Promise<number> {
+  const { size, selected, hasPaths } = selection;
   const stop = new AbortController();
   const mark = watchLeftovers();
   process.env["TEST_MARK"] = mark;
@@ -130,7 +104,7 @@ async function main({ size, passes, selected }: Selection): Promise<number> {
     process.env["QUOIN_TEST_RELEASE"] ??= "all";
   }
   const tally = new Tally();
-  const run = { size, tally, passes, signal: stop.signal, mark };
+  const run: Run = { size, buildsOnDemand: hasPaths, tally, passes, signal: stop.signal, mark };
   mkdirSync(join(root, ".out"), { recursive: true });
   using built = mkdtempDisposableSync(join(root, ".out", "package-"));
   say("building the bundle");
@@ -158,10 +132,20 @@ if (process.argv.includes("--help")) {
   process.exit(0);
 }
 let selection: Selection;
+let passes: Passes | undefined;
 try {
-  selection = select(process.argv.slice(2));
+  const args = process.argv.slice(2);
+  // npm starts a script in the checkout's root, and names the caller's folder in INIT_CWD.
+  const cwd = process.env["INIT_CWD"] ?? root;
+  selection = select(
+    args.filter((arg) => arg !== "--resume"),
+    cwd,
+  );
+  // Without `--`, npm takes the flag for one of its settings.
+  const resumes = args.includes("--resume") || process.env["npm_config_resume"] === "true";
+  passes = openPasses(selection, resumes);
 } catch (error) {
   console.error((error as Error).message);
   process.exit(2);
 }
-process.exitCode = await main(selection);
+process.exitCode = await main(selection, passes);

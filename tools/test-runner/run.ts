@@ -6,6 +6,8 @@ import type { Tally } from "./tally.ts";
 
 export interface Run {
   readonly size: Size;
+  /** Whether stages leave it to their tests to build tools. One file needs few of its stage's. */
+  readonly buildsOnDemand: boolean;
   readonly tally: Tally;
   readonly signal: AbortSignal;
   /** What TEST_MARK begins with in the processes of this run. */

@@ -50,8 +50,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 /** This size and the smaller ones. */
 export const sizesUpTo = (size: Size): Size[] => sizes.slice(0, sizes.indexOf(size) + 1);
 
-/** Whether a run of this size includes the file, which is relative to the checkout. */
-export function includes(size: Size, file: string): boolean {
-  const smallest = sizeRules.find(([pattern]) => matchesGlob(file, pattern))?.[1] ?? "all";
-  return sizesUpTo(size).includes(smallest);
+/** The smallest size that runs the file, which is relative to the checkout. */
+export function sizeOf(file: string): Size {
+  return sizeRules.find(([pattern]) => matchesGlob(file, pattern))?.[1] ?? "all";
 }

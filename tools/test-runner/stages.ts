@@ -7,17 +7,20 @@ import { check, goObstacle, installPackages } from "./commands.ts";
 import { runE2eFiles } from "./e2e-files.ts";
 import type { Job } from "./pool.ts";
 import type { Run } from "./run.ts";
-import { includes, type Size, sizesUpTo } from "./sizes.ts";
+import { type Size, sizesUpTo } from "./sizes.ts";
 import { runEtcdSuite } from "./suite.ts";
 import { jobsOf } from "./test-files.ts";
 
 export interface Stage {
   readonly name: string;
   /** The files that the stage starts in the largest size. */
-  readonly files?: readonly string[];
-  hasTests(size: Size): boolean;
-  /** Builds and installs what the stage needs, and returns its work. */
-  prepare(run: Run): Promise<Job[]>;
+  readonly files: readonly string[];
+  /** Test files that `files` import. Each can also run alone. */
+  readonly importedFiles?: readonly string[];
+  /** Only a stage without files has a size of its own. */
+  readonly size?: Size;
+  /** Builds and installs what the stage needs, and returns the work for these files. */
+  prepare(files: readonly string[], run: Run): Promise<Job[]>;
 }
 
 /** Go programs of e2e/tools, and Debian packages. A test that lacks a package skips itself. */
@@ -31,21 +34,8 @@ const slowFolders = ["sim", "compat", "process", "charts", "kube"];
 /** The product's tests are in the first folder. Each tool has its tests beside it. */
 const testFolders = "{test,bench/test,e2e/demo/test,tools/*/test}";
 
-/** A stage of the files that match `patterns`. `prepare` gets those of the run's size. */
-function ofFiles(
-  name: string,
-  patterns: { readonly include: string[]; readonly exclude?: string[] },
-  prepare: (files: string[], run: Run) => Promise<Job[]>,
-): Stage {
-  const exclude = ["**/node_modules", ...(patterns.exclude ?? [])];
-  const all = globSync(patterns.include, { cwd: root, exclude }).sort();
-  const filesOf = (size: Size): string[] => all.filter((file) => includes(size, file));
-  return {
-    name,
-    files: all,
-    hasTests: (size) => filesOf(size).length > 0,
-    prepare: (run) => prepare(filesOf(run.size), run),
-  };
+function findFiles(pattern: string, exclude: readonly string[] = []): string[] {
+  return globSync(pattern, { cwd: root, exclude: ["**/node_modules", ...exclude] }).sort();
 }
 
 /** A job that starts before all others. */
@@ -61,14 +51,14 @@ async function runStatic({ tally }: Run): Promise<void> {
   await check(tally, "lint and format (biome)", ["node_modules/.bin/biome", "check", "."]);
 }
 
-const unit = ofFiles(
-  "unit",
-  {
-    include: [`${testFolders}/**/*.test.ts`],
-    exclude: slowFolders.map((name) => `${testFolders}/${name}/**`),
-  },
-  async (files, run) => jobsOf(files, run, 5),
-);
+const unit: Stage = {
+  name: "unit",
+  files: findFiles(
+    `${testFolders}/**/*.test.ts`,
+    slowFolders.map((name) => `${testFolders}/${name}/**`),
+  ),
+  prepare: async (files, run) => jobsOf(files, run, 5),
+};
 
 /**
  * The stage of the test folders' subfolder `name`. `bySize` has what the files of each size need.
@@ -79,8 +69,7 @@ function ofFolder(
   bySize: Partial<Record<Size, Needs>>,
   { runsWithoutGo = false, pattern = "**/*.test.ts", timeoutMinutes = 10 } = {},
 ): Stage {
-  const include = [`${testFolders}/${name}/${pattern}`];
-  return ofFiles(name, { include }, async (files, run) => {
+  const prepare = async (files: readonly string[], run: Run): Promise<Job[]> => {
     const { size, tally } = run;
     const needs = sizesUpTo(size).map((it) => bySize[it] ?? {});
     const tools = needs.flatMap((it) => it.tools ?? []);
@@ -89,10 +78,16 @@ function ofFolder(
       for (const file of files) tally.skip(file, obstacle);
       return [];
     }
-    if (tools.length > 0 && obstacle === undefined) await buildTools(tools);
-    await installPackages(needs.flatMap((it) => it.packages ?? []));
+    if (!run.buildsOnDemand) {
+      if (tools.length > 0 && obstacle === undefined) await buildTools(tools);
+      await installPackages(needs.flatMap((it) => it.packages ?? []));
+    }
     return jobsOf(files, run, timeoutMinutes);
-  });
+  };
+  const folder = `${testFolders}/${name}`;
+  const started = findFiles(`${folder}/${pattern}`);
+  const importedFiles = findFiles(`${folder}/**/*.test.ts`).filter((it) => !started.includes(it));
+  return { name, files: started, importedFiles, prepare };
 }
 
 /** Why the test cluster cannot run on this machine. Undefined if it can. */
@@ -101,7 +96,7 @@ async function clusterObstacle(): Promise<string | undefined> {
   return code === 0 ? undefined : output.trim().replaceAll("\n", " ");
 }
 
-async function prepareE2e(files: string[], run: Run): Promise<Job[]> {
+async function prepareE2e(files: readonly string[], run: Run): Promise<Job[]> {
   const { size, tally } = run;
   const obstacle = await clusterObstacle();
   if (obstacle !== undefined) {
@@ -115,8 +110,9 @@ async function prepareE2e(files: string[], run: Run): Promise<Job[]> {
 export const stages: readonly Stage[] = [
   {
     name: "static",
-    hasTests: () => true,
-    prepare: async (run) => [firstJob("static", run, runStatic)],
+    files: [],
+    size: "quick",
+    prepare: async (_files, run) => [firstJob("static", run, runStatic)],
   },
   unit,
   // It gets only the time that the test cluster leaves.
@@ -161,8 +157,9 @@ export const stages: readonly Stage[] = [
   ),
   {
     name: "suite",
-    hasTests: (size) => size === "all",
-    prepare: async (run) => [firstJob("suite", run, runEtcdSuite)],
+    files: [],
+    size: "all",
+    prepare: async (_files, run) => [firstJob("suite", run, runEtcdSuite)],
   },
   ofFolder("charts", { ci: { tools: ["helm", "promrules"], packages: ["prometheus"] } }),
   ofFolder(
@@ -174,5 +171,5 @@ export const stages: readonly Stage[] = [
     // An API server is slow to start, so each of these files runs many files of the subfolders.
     { pattern: "*.test.ts" },
   ),
-  ofFiles("e2e", { include: ["e2e/*.e2e.ts"] }, prepareE2e),
+  { name: "e2e", files: findFiles("e2e/*.e2e.ts"), prepare: prepareE2e },
 ];

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { globSync } from "node:fs";
 import { test } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
-import { includes, sizeRules } from "../sizes.ts";
+import { sizeOf, sizeRules } from "../sizes.ts";
 
 test("every file that a rule names exists, so that a renamed file keeps its size", () => {
   const patterns = sizeRules.flatMap(([pattern]) => {
@@ -20,12 +20,10 @@ test("every file that a rule names exists, so that a renamed file keeps its size
 });
 
 test("a new unit test runs in every size, and a new test of real processes only in the largest", () => {
-  const sizesOf = (file: string): string[] =>
-    (["quick", "ci", "all"] as const).filter((size) => includes(size, file));
-  assert.deepEqual(sizesOf("test/core/new.test.ts"), ["quick", "ci", "all"]);
-  assert.deepEqual(sizesOf("test/charts/new.test.ts"), ["ci", "all"]);
-  assert.deepEqual(sizesOf("test/process/new.test.ts"), ["all"]);
-  assert.deepEqual(sizesOf("tools/storm/test/new.test.ts"), ["quick", "ci", "all"]);
-  assert.deepEqual(sizesOf("tools/storm/test/process/new.test.ts"), ["all"]);
-  assert.deepEqual(sizesOf("e2e/new.e2e.ts"), ["all"]);
+  assert.equal(sizeOf("test/core/new.test.ts"), "quick");
+  assert.equal(sizeOf("test/charts/new.test.ts"), "ci");
+  assert.equal(sizeOf("test/process/new.test.ts"), "all");
+  assert.equal(sizeOf("tools/storm/test/new.test.ts"), "quick");
+  assert.equal(sizeOf("tools/storm/test/process/new.test.ts"), "all");
+  assert.equal(sizeOf("e2e/new.e2e.ts"), "all");
 });

@@ -14,7 +14,7 @@ test("CONTRIBUTING.md lists the test stages in order", () => {
 });
 
 test("every test file is started by one stage, or imported by a file that is", () => {
-  const started = stages.flatMap(({ files = [] }) => files);
+  const started = stages.flatMap(({ files }) => files);
   assert.deepEqual(started, [...new Set(started)]);
   const imported = started.flatMap((file) =>
     matchesIn(file, /(?<=^import ").+\.test\.ts/gm).map((path) => join(dirname(file), path)),
