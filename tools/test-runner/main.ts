@@ -15,9 +15,6 @@ import type { Run } from "./run.ts";
 import { type SelectedStage, type Selection, select, usage } from "./selection.ts";
 import { line, say, Tally } from "./tally.ts";
 
-/** CI kills a run after 90 minutes. Stopping earlier lets the runner report what was running. */
-const ciBudgetMinutes = 85;
-
 const progressEveryMs = 15_000;
 
 /**
@@ -80,7 +77,7 @@ function openPasses({ size, isPartial }: Selection, resumes: boolean): Passes | 
 }
 
 async function main(selection: Selection, passes: Passes | undefined): Promise<number> {
-  const { size, selected, hasPaths } = selection;
+  const { size, selected, isPartial, hasPaths } = selection;
   const stop = new AbortController();
   const mark = watchLeftovers();
   process.env["TEST_MARK"] = mark;
@@ -114,15 +111,10 @@ async function main(selection: Selection, passes: Passes | undefined): Promise<n
   } catch (error) {
     if (!stop.signal.aborted) tally.fail("the bundle", (error as Error).message);
   }
-  const giveUp = (): void => {
-    const detail = `${ciBudgetMinutes} minutes are over; the rest is not run`;
-    tally.fail("the whole run", detail);
-    endAll();
-  };
-  const isCi = size === "ci" && process.env["CI"] === "true";
-  const budget = isCi ? setTimeout(giveUp, ciBudgetMinutes * 60_000) : undefined;
   for (const turn of inTurns(selected)) await runTogether(turn, run);
-  clearTimeout(budget);
+  if (size === "quick" && !isPartial) {
+    say("`npm test -- --rest` runs the rest of CI's tests, and `npm run test:all` runs everything");
+  }
   tally.report();
   return tally.counts.failed > 0 || stop.signal.aborted ? 1 : 0;
 }

@@ -8,6 +8,7 @@ import { type Stage, stages } from "./stages.ts";
 /** The sizes of the tests that each flag runs, the largest last. */
 const sizesByFlag: Readonly<Record<string, readonly Size[]>> = {
   "--quick": ["quick"],
+  "--rest": ["ci"],
   "--ci": ["quick", "ci"],
   "--all": ["quick", "ci", "all"],
 };

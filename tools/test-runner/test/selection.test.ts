@@ -65,3 +65,7 @@ test("an argument that selects no test is refused", () => {
   assert.throws(() => testsOf(["--quick", mutants]), /mutants.* in --quick/);
   assert.throws(() => testsOf(["--ci", "suite"]), /suite.* in --ci/);
 });
+
+test("`npm test` and `--rest` together run each of CI's tests once", () => {
+  assert.deepEqual([...testsOf([]), ...testsOf(["--rest"])].sort(), testsOf(["--ci"]).sort());
+});
