@@ -3,6 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
+import { select } from "../selection.ts";
 import { stages } from "../stages.ts";
 
 const matchesIn = (file: string, pattern: RegExp): string[] =>
@@ -28,4 +29,15 @@ test("every test file is started by one stage, or imported by a file that is", (
     all.filter((file) => !reached.has(file)),
     [],
   );
+});
+
+test("GitHub's workflows have a job for each stage of their size", () => {
+  for (const [workflow, flag] of [
+    ["ci.yml", "--rest"],
+    ["test-all.yml", "--all"],
+  ] as const) {
+    const [matrix] = matchesIn(`.github/workflows/${workflow}`, /(?<=stage: \[).+(?=\])/);
+    const names = select([flag], root).selected.map(({ stage }) => stage.name);
+    assert.deepEqual(matrix?.split(", "), names, workflow);
+  }
 });
