@@ -27,8 +27,13 @@ const searches: Readonly<Record<string, Search>> = {
   raft: simulated(1, "regressions.txt"),
   members: simulated(4, "regressions.txt", "--level=2"),
   progress: simulated(1, "progress.sweep.test.ts", "--level=progress"),
-  backups: simulated(1, "backups/seeds.test.ts", "--level=backups"),
-  switchovers: simulated(1, "backups/seeds.test.ts", "--level=backups", "--family=switchovers"),
+  backups: simulated(1, "backups/seeds.sweep.test.ts", "--level=backups"),
+  switchovers: simulated(
+    1,
+    "backups/seeds.sweep.test.ts",
+    "--level=backups",
+    "--family=switchovers",
+  ),
   walk: {
     share: 1,
     args: (seconds) => ["test/process/walk/cli.ts", `--seconds=${seconds}`],

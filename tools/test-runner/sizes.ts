@@ -8,18 +8,41 @@ export type Size = (typeof sizes)[number];
 
 /**
  * The first pattern that matches a file gives the smallest size that runs it. Files of size `quick`
- * pass without root, and need no system package. .out/durations.tsv shows what each file costs.
+ * need no root, Go, git or system package, and most take under three seconds of processor time.
+ * .out/durations.tsv shows what each file costs.
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/sim/**/mutants.test.ts", "all"],
-  ["test/{**/*.sweep,sim/all-families,operator/convergence}.test.ts", "ci"],
+  ["test/sim/{all-families,cli,contenders,families,handover,memory-alarm}.test.ts", "ci"],
+  ["test/sim/{shares,sick,v2}.test.ts", "ci"],
+  ["test/**/*.sweep.test.ts", "ci"],
 
+  // Unit tests that need root or git.
+  ["test/{backup/directory,docs/printed,storage/power-loss}.test.ts", "ci"],
+  ["tools/test-runner/test/passes.test.ts", "ci"],
+
+  // Slow unit tests.
   ["test/server/replay/kills.test.ts", "all"],
+  ["test/api/{archive,digest-page,gateway-bounds,handover,lost-login}.test.ts", "ci"],
+  ["test/api/{callers/abandon,callers/depth,tenants/history-brake}.test.ts", "ci"],
+  ["test/backup/{archive/expiry,archive/segments,damage-model,long-log}.test.ts", "ci"],
+  ["test/core/mvcc/{in-turns,key-tree,key-tree.oracle,watch-catch-up}.test.ts", "ci"],
+  ["test/operator/{auth-plan,certificates,conditions,convergence,import/move}.test.ts", "ci"],
+  ["test/operator/{life,recovery,rollout,status/problems,tls-switch,tls-waits}.test.ts", "ci"],
+  ["test/operator/{retire,sizes,switchover,waits}/**", "ci"],
+  ["test/{plugin,server/boot,server/snapshots}/**", "ci"],
+  ["test/server/{apply/reclaimer,cluster,cluster/corruption}.test.ts", "ci"],
+  ["test/server/{kv/quota-compactor,kv/reads,replay/finish,replay/replay}.test.ts", "ci"],
+  ["test/server/{offline/new-identity,offline/new-identity.fuzz}.test.ts", "ci"],
+  ["test/storage/{backend/reclaim,snapshot/bolt,snapshot/import,tables/tables}.test.ts", "ci"],
+  ["test/{assembly/threads,proxy/watches,rpc/attacks,rpc/fuzz,trust/dial}.test.ts", "ci"],
+  ["tools/{bundle/test/bundle,release/test/single-file}.test.ts", "ci"],
+  ["tools/test-runner/test/processes.test.ts", "ci"],
 
-  ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "quick"],
-  ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "quick"],
+  ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "ci"],
+  ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "ci"],
   ["test/compat/convert/{certificates,folders,matrix/known}.test.ts", "ci"],
-  ["test/compat/tracing/spans.test.ts", "quick"],
+  ["test/compat/tracing/spans.test.ts", "ci"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],
   ["test/compat/config/file-keys.test.ts", "ci"],
@@ -27,9 +50,9 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/v2/tls.test.ts", "ci"],
   ["test/compat/**", "all"],
 
-  ["test/process/{backup-jobs,demo,quorum-loss,readme,restore-access}.test.ts", "quick"],
-  ["test/process/{damage,fake-members,mixed-cluster,three-members,upgrade}.test.ts", "quick"],
-  ["test/process/undo/manual.test.ts", "quick"],
+  ["test/process/{quorum-loss,readme,restore-access}.test.ts", "quick"],
+  ["test/process/{backup-jobs,damage,demo,fake-members,mixed-cluster}.test.ts", "ci"],
+  ["test/process/{three-members,undo/manual,upgrade}.test.ts", "ci"],
   ["test/process/{continuous-backup-page,switchover/page,tenants/members,sick}.test.ts", "ci"],
   ["test/process/{copied-snapshot,defrag,moved-folders,systemd-page}.test.ts", "ci"],
   ["tools/site/test/process/site.test.ts", "ci"],

@@ -61,12 +61,13 @@ const unit: Stage = {
 };
 
 /**
- * The stage of the test folders' subfolder `name`. `bySize` has what the files of each size need.
- * Without Go, each file is skipped, unless `runsWithoutGo` leaves that to its tests.
+ * The stage of the test folders' subfolder `name`. `bySize` has what the files of each size need,
+ * which for `quick` must be nothing. Without Go, each file is skipped, unless `runsWithoutGo`
+ * leaves that to its tests.
  */
 function ofFolder(
   name: string,
-  bySize: Partial<Record<Size, Needs>>,
+  bySize: Partial<Record<Size, Needs>> & { readonly quick?: never },
   { runsWithoutGo = false, pattern = "**/*.test.ts", timeoutMinutes = 10 } = {},
 ): Stage {
   const prepare = async (files: readonly string[], run: Run): Promise<Job[]> => {
@@ -118,9 +119,9 @@ export const stages: readonly Stage[] = [
   // It gets only the time that the test cluster leaves.
   ofFolder("sim", {}, { timeoutMinutes: 60 }),
   ofFolder("compat", {
-    quick: { tools: ["etcd"] },
     ci: {
       tools: [
+        "etcd",
         "etcd34",
         "etcd35-early",
         "etcd35",
@@ -147,7 +148,7 @@ export const stages: readonly Stage[] = [
   ofFolder(
     "process",
     {
-      quick: { tools: ["etcd", "porcupine"] },
+      ci: { tools: ["etcd", "porcupine"] },
       all: {
         tools: ["etcd34", "etcd35-early", "etcd35", "etcd36", "coredns"],
         packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl"],

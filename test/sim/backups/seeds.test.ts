@@ -1,4 +1,4 @@
-// Runs the backup simulator with fixed seeds.
+// Runs the backup simulator with a few fixed seeds.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -16,23 +16,7 @@ test("the fixed seeds have every kind of trouble", () => {
   assert.deepEqual(new Set(drawn), new Set(troubles));
 });
 
-const handoverSeeds = ["1", "1798626553700", "1798719441897"].map((it) => `switchovers/${it}`);
-
-const pairSeeds = ["pairs/1", "pairs/12"];
-
-const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map(
-  (it) => `${it}/restores/rollbacks/wipes/twins/2`,
-);
-
-const onceFailed = [
-  "1798791193706",
-  "1798791710714",
-  "plain/rollbacks/restores/wipes/5",
-  "defaults/twins/restores/6",
-  "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
-];
-
-for (const seed of [...seeds, ...handoverSeeds, ...pairSeeds, ...setUpSeeds, ...onceFailed]) {
+for (const seed of seeds) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

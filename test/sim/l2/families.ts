@@ -1,6 +1,6 @@
 /**
  * The seed families that add one kind of trouble each. A seed names its families, as in "dup/7" or
- * "dup/behind/7". `npm test` runs the fixed seeds listed here. `npm run sim` also draws fresh ones.
+ * "dup/behind/7". CI runs the fixed seeds listed here. `npm run sim` also draws fresh ones.
  */
 import { crossings } from "./old-age.ts";
 
