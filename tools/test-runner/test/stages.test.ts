@@ -9,9 +9,9 @@ import { stages } from "../stages.ts";
 const matchesIn = (file: string, pattern: RegExp): string[] =>
   readFileSync(join(root, file), "utf8").match(pattern) ?? [];
 
-test("CONTRIBUTING.md lists the test stages in order", () => {
+test("docs/testing.md lists the test stages in order", () => {
   const names = stages.map(({ name }) => name);
-  assert.deepEqual(matchesIn("CONTRIBUTING.md", /(?<=^\| `)\w+(?=` \|)/gm), names);
+  assert.deepEqual(matchesIn("docs/testing.md", /(?<=^\| `)\w+(?=` \|)/gm), names);
 });
 
 test("every test file is started by one stage, or imported by a file that is", () => {
