@@ -12,6 +12,7 @@
 #   clientv2    clientv2, the same as clientv3 for etcd's Go client of the v2 API
 #   clientv3    clientv3, which tests a server with etcd's Go client
 #   application application, which writes, watches and holds locks while members are replaced
+#   tls-peer    tls-peer, one end of a TLS connection as etcd sets it up
 #   h2spec      h2spec, conformance tests of HTTP/2
 #   cert-manager  cert-manager, its controllers for issuers SelfSigned and CA
 #   versitygw   versitygw, an S3 server on a folder

@@ -47,7 +47,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/backup/{cloud,lineage,s3}.test.ts", "ci"],
   ["test/compat/config/file-keys.test.ts", "ci"],
   ["test/compat/encodings/mixed.test.ts", "ci"],
-  ["test/compat/v2/tls.test.ts", "ci"],
+  ["test/compat/{tls/drawn/handshakes,v2/tls}.test.ts", "ci"],
   ["test/compat/**", "all"],
 
   ["test/process/{quorum-loss,readme,restore-access}.test.ts", "quick"],

@@ -129,6 +129,7 @@ export const stages: readonly Stage[] = [
         "versitygw",
         "fake-gcs-server",
         "azurite",
+        "tls-peer",
       ],
     },
     all: {
