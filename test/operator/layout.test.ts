@@ -16,8 +16,12 @@ function matches(glob: string, pattern: RegExp): string[] {
   );
 }
 
-test("runtime/ imports only dns, lib and ports, and does not mention etcd", () => {
-  assert.deepEqual(matches("runtime/*.ts", /"\.\.\/(?!\.\.\/(dns|lib|ports)\/).*"|etcd\w*/gi), []);
+// It needs trust, because the API server's certificate is judged like any other.
+test("runtime/ imports only dns, lib, ports and trust, and does not mention etcd", () => {
+  assert.deepEqual(
+    matches("runtime/*.ts", /"\.\.\/(?!\.\.\/(dns|lib|ports|trust)\/).*"|etcd\w*/gi),
+    [],
+  );
 });
 
 test("every resource has a controller, observe, plan, act and objects", () => {
