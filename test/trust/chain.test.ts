@@ -1,4 +1,4 @@
-// What the comparison with Go cannot show: the refusals that differ from Go, and odd input that must not throw.
+// What the comparison with Go cannot show: refusals that differ from Go or that it cannot provoke, and odd input that must not throw.
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
@@ -30,6 +30,8 @@ const refusals = {
   "leaf: signed with sha1": /CN=leaf.*SHA-1/,
   "intermediate: signed with sha1": /CN=intermediate.*SHA-1/,
   "root: permits the name": /CN=root.*name constraints/,
+  "intermediate: maps policies": /CN=intermediate.*policy mappings/,
+  "leaf: Ed448 key": /CN=leaf.*unsupported type of key/,
   "16 strangers presented": /more than 16/,
   "four expired copies of three intermediates": /limit reached/,
   // Only a path without another fault counts as a difference, because that stops a conversion.

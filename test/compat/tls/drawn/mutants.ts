@@ -90,7 +90,7 @@ const edits: Record<string, Record<string, Edit>> = {
     },
     "reads damaged blocks": {
       find: "!isIntact",
-      killedBy: "ca file: no final newline + ca file: a comment inside",
+      killedBy: "ca file: a stray character",
     },
   },
   "chain.ts": {
@@ -159,7 +159,7 @@ const edits: Record<string, Record<string, Edit>> = {
     },
     "skips the key's type": {
       find: "!hasKnownKey(cert)",
-      killedBy: afterNo("root: Ed448 key"),
+      killedBy: chainTest,
     },
     "lets a root be no CA": {
       find: "(isCa || !isVersion3)",
@@ -251,7 +251,7 @@ const edits: Record<string, Record<string, Edit>> = {
     "skips policy mappings": {
       find: '[x509.id_ce_policyMappings, "policy mappings"],',
       put: "",
-      killedBy: afterNo("intermediate: maps to any policy"),
+      killedBy: chainTest,
     },
     "skips the subject's strings": {
       find: "checkDistinguishedName(subject);",
