@@ -19,7 +19,7 @@ interface Asked {
 type Verdict = { readonly outcome: string } | { readonly fault: string };
 
 /**
- * Other CA files for the same chain. etcd gives up on a file with one certificate that it cannot parse,
+ * What a file with several CAs is also tried as. etcd gives up on a file with one certificate that it cannot parse,
  * and the release on one with a damaged block. Each uses the rest of the file where the other gives up.
  */
 const otherCaFiles = [[0], [-1], [0, 0]].map(
@@ -101,8 +101,9 @@ export class Judge {
    * with a final dot, and only the release a CA file in UTF-16. Both refuse the two together.
    */
   async #acceptEachAspect(drawn: Case, question: Question): Promise<boolean> {
+    const others = new Setup(drawn).trusted.length > 1 ? otherCaFiles : [];
     for (const [aspect, part] of Map.groupBy(drawn, (oddity) => oddity.aspect)) {
-      const variants = [part, ...otherCaFiles.map((other) => [...part, other])];
+      const variants = [part, ...others.map((other) => [...part, other])];
       if (await this.#acceptOne(variants, question)) continue;
       const asMember = aspect.endsWith("file") ? question.asMember : undefined;
       if (asMember === undefined || !(await this.#acceptOne(variants, asMember))) return false;
