@@ -93,6 +93,9 @@ function parse(cert: X509Certificate): CertificateFields {
   for (const name of names) checkAlternativeName(name);
   const policies = values.find((value) => value instanceof x509.CertificatePolicies);
   if (policies !== undefined) checkPolicies(policies);
+  // Node reads the extended usages. It reports none if they are malformed, which would allow all.
+  const hasUsages = values.some((value) => value instanceof x509.ExtendedKeyUsage);
+  if (hasUsages && cert.keyUsage === undefined) throw new Error("invalid extended key usages");
   const constraints = values.find((value) => value instanceof x509.BasicConstraints);
   const keyUsage = values.find((value) => value instanceof x509.KeyUsage)?.toNumber() ?? 0;
   const pathLengthMax = Number(constraints?.pathLenConstraint ?? Number.POSITIVE_INFINITY);

@@ -45,10 +45,16 @@ export const isKnownName = (name: x509.GeneralName): boolean =>
   (name.dNSName ?? name.rfc822Name ?? name.uniformResourceIdentifier ?? name.iPAddress) !==
   undefined;
 
+/** The parts of RFC 3986 section 3.2: a user, a name without empty labels or an IPv6 address, and a port. */
+const label = String.raw`[\w~!$&'()*+,;=-]+`;
+const host = String.raw`${label}(\.${label})*|\[[\d.:a-f]+(%25\w+)?\]`;
+const hostAndPort = new RegExp(String.raw`^([^@ ]*@)?(${host})?(:\d*)?$`, "i");
+
 function isUri(text: string): boolean {
   const authority = /^(?:[^:/?#]+:)?\/\/([^/?#]*)/.exec(text)?.[1];
-  const hostAndPort = /^([^@ ]*@)?([\w*~-]+(\.[\w*~-]+)*|\[[\d.:a-f]+\])?(:\d*)?$/i;
-  const hasWrongEscape = /^[^?]*%(?![\da-f]{2})/i.test(text);
+  // Go decodes neither a query nor an opaque URI, such as a URN.
+  const isOpaque = /^[a-z][a-z\d+.-]*:[^/]/i.test(text);
+  const hasWrongEscape = !isOpaque && /^[^?]*%(?![\da-f]{2})/i.test(text);
   return /^(?!:)[ -~]*$/.test(text) && !hasWrongEscape && hostAndPort.test(authority ?? "");
 }
 

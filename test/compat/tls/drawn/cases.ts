@@ -55,5 +55,7 @@ export function drawCase(seed: number): Case {
  */
 function withoutRace(drawn: Case): Case {
   if (!drawn.some(({ name }) => /^leaf.* trusted$/.test(name))) return drawn;
-  return drawn.filter(({ name }) => !/^leaf: (malformed|empty key usage|negative path)/.test(name));
+  return drawn.filter(
+    ({ name }) => !/^leaf: (malformed|a number among|empty key usage|negative path)/.test(name),
+  );
 }

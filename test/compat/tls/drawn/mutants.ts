@@ -230,6 +230,10 @@ const edits: Record<string, Record<string, Edit>> = {
       find: "pathLengthMax < 0",
       killedBy: "leaf: negative path length",
     },
+    "takes malformed usages for none": {
+      find: "cert.keyUsage === undefined",
+      killedBy: "leaf: a number among the extended usages",
+    },
     "takes an extension twice": {
       find: "seen.has(extnID)",
       killedBy: afterNo("leaf: repeated extension"),

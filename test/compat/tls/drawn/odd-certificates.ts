@@ -146,6 +146,7 @@ const alternativeNames: Changes = {
   "a URI with an empty label": alsoNamed(uri("spiffe://etcd..test/member")),
   "URIs of several forms": alsoNamed(
     ...["urn:uuid:1", "https://ops@[::1]:2379/a%20b?c#d", "file:///etc", "member"].map(uri),
+    ...["spiffe://a+b,c/x", "urn:x:100%", "https://[fe80::1%25eth0]/"].map(uri),
   ),
   "a URI with a wrong port": alsoNamed(uri("https://etcd.test:port")),
   "a URI with a line break": alsoNamed(uri("urn:one\ntwo")),
@@ -170,6 +171,9 @@ const usages: Changes = {
     "extendedKeyUsage",
     extendedKeyUsage("2.16.840.1.113730.4.1"),
   ),
+  "a number among the extended usages": extend("extendedKeyUsage", {
+    value: sequence(objectId(usageIds.server), integer("1")),
+  }),
   "for any usage": extend("extendedKeyUsage", extendedKeyUsage("2.5.29.37.0")),
   "empty extended key usage": extend("extendedKeyUsage", extendedKeyUsage()),
   "is a CA": extend("basicConstraints", caConstraints()),
