@@ -12,7 +12,7 @@ import { killMarked, watchLeftovers } from "./leftovers.ts";
 import { Passes } from "./passes.ts";
 import { type Job, runInOrder, runPool } from "./pool.ts";
 import type { Run } from "./run.ts";
-import { type SelectedStage, type Selection, select, usage } from "./selection.ts";
+import { flagsTakenByNpm, type SelectedStage, type Selection, select, usage } from "./selection.ts";
 import { line, say, Tally } from "./tally.ts";
 
 const progressEveryMs = 15_000;
@@ -126,16 +126,14 @@ if (process.argv.includes("--help")) {
 let selection: Selection;
 let passes: Passes | undefined;
 try {
-  const args = process.argv.slice(2);
+  const args = [...flagsTakenByNpm(process.env), ...process.argv.slice(2)];
   // npm starts a script in the checkout's root, and names the caller's folder in INIT_CWD.
   const cwd = process.env["INIT_CWD"] ?? root;
   selection = select(
     args.filter((arg) => arg !== "--resume"),
     cwd,
   );
-  // Without `--`, npm takes the flag for one of its settings.
-  const resumes = args.includes("--resume") || process.env["npm_config_resume"] === "true";
-  passes = openPasses(selection, resumes);
+  passes = openPasses(selection, args.includes("--resume"));
 } catch (error) {
   console.error((error as Error).message);
   process.exit(2);

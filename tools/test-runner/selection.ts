@@ -1,5 +1,6 @@
 // Which tests the runner's arguments select.
 
+import { existsSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { root } from "../../rigs/checkout.ts";
 import { type Size, sizeOf } from "./sizes.ts";
@@ -15,7 +16,8 @@ const sizesByFlag: Readonly<Record<string, readonly Size[]>> = {
 
 export const usage = `usage: npm test -- [${Object.keys(sizesByFlag).join("|")}] [STAGE|FILE|FOLDER]...
        npm run test:all -- --resume
-stages: ${stages.map(({ name }) => name).join(", ")}`;
+stages: ${stages.map(({ name }) => name).join(", ")}
+docs/testing.md#the-runner describes the flags.`;
 
 export interface SelectedStage {
   readonly stage: Stage;
@@ -55,6 +57,24 @@ function testsOf(name: string, sizes: readonly Size[], cwd: string): SelectedSta
   });
 }
 
+function whyNoTests(name: string, flag: string, cwd: string): string {
+  if (name.startsWith("-")) return "is no option";
+  if (name === "" || !(isStageName(name) || existsSync(resolve(cwd, name)))) {
+    return `is no stage, and no file or folder in ${cwd}`;
+  }
+  if (testsOf(name, sizesByFlag["--all"]!, cwd).length > 0) {
+    return `has no test in ${flag}; leave out that flag`;
+  }
+  return "has no test; name a *.test.ts file or its folder, such as test/core";
+}
+
+/** The flags that npm has taken for its own settings, because `--` was missing before them. */
+export function flagsTakenByNpm(env: NodeJS.ProcessEnv): string[] {
+  return ["--quick", "--rest", "--resume"].filter(
+    (flag) => env[`npm_config_${flag.slice(2)}`] === "true",
+  );
+}
+
 /**
  * Paths are relative to `cwd`. Without a flag, a stage or a path runs all its tests.
  * Throws if an argument selects no test.
@@ -65,9 +85,9 @@ export function select(args: readonly string[], cwd: string): Selection {
   const flag = args.findLast(isFlag) ?? (isPartial ? "--all" : "--quick");
   const sizes = sizesByFlag[flag]!;
   const found = (isPartial ? names : stages.map(({ name }) => name)).flatMap((name) => {
-    const tests = testsOf(name, sizes, cwd);
+    const tests = name === "" ? [] : testsOf(name, sizes, cwd);
     if (isPartial && tests.length === 0) {
-      throw new Error(`"${name}" is no option, stage or path with a test in ${flag}\n${usage}`);
+      throw new Error(`"${name}" ${whyNoTests(name, flag, cwd)}\n${usage}`);
     }
     return tests;
   });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
-import { select } from "../selection.ts";
+import { flagsTakenByNpm, select } from "../selection.ts";
 
 /** The selected files, and the names of the selected stages that have none. */
 function testsOf(args: readonly string[], cwd = root): string[] {
@@ -59,11 +59,17 @@ test("a flag limits a stage or a folder to its size", () => {
 });
 
 test("an argument that selects no test is refused", () => {
-  for (const wrong of ["--fast", "units", "test/gone.test.ts", "src", "test/run.sh"]) {
+  for (const wrong of ["", "--fast", "units", "test/gone.test.ts", "src", "test/run.sh"]) {
     assert.throws(() => testsOf([raft, wrong]), { message: new RegExp(`^"${wrong}"`) });
   }
   assert.throws(() => testsOf(["--quick", mutants]), /mutants.* in --quick/);
   assert.throws(() => testsOf(["--ci", "suite"]), /suite.* in --ci/);
+  assert.throws(() => testsOf(["test/gone.test.ts"]), /no file or folder/);
+  assert.throws(() => testsOf(["src"]), /has no test; name a/);
+});
+
+test("a flag counts even if npm took it", () => {
+  assert.deepEqual(flagsTakenByNpm({ npm_config_rest: "true" }), ["--rest"]);
 });
 
 test("`npm test` and `--rest` together run each of CI's tests once", () => {
