@@ -50,12 +50,12 @@ export function drawCase(seed: number): Case {
 }
 
 /**
- * OpenSSL accepts a trusted leaf with a malformed extension, but leaves an error behind. That ends
- * some of the connections, in the release too, so such a case has no fixed answer.
+ * OpenSSL accepts a trusted leaf although a presented extension is malformed, but leaves an error behind.
+ * That ends some of the connections, in the release too, so such a case has no fixed answer.
  */
 function withoutRace(drawn: Case): Case {
   if (!drawn.some(({ name }) => /^leaf.* trusted$/.test(name))) return drawn;
   return drawn.filter(
-    ({ name }) => !/^leaf: (malformed|a number among|empty key usage|negative path)/.test(name),
+    ({ name }) => !/^\w+: (malformed|a number among|empty key usage|negative path)/.test(name),
   );
 }

@@ -10,6 +10,7 @@ export const differences = {
     row: "A certificate that is trusted itself",
     reason: /no suitable signature|certificate required|handshake failure|no cipher suite/,
   },
+  smallCurve: { row: "A key on the curve P-224", reason: /wrong curve/ },
   oldVersion: { row: "Extensions in a certificate of version 1", reason: /need version 3/ },
   longChain: { row: "More than 16 certificates", reason: /more than 16|limit reached/ },
   ellipticWithoutSigning: {

@@ -252,6 +252,7 @@ function differenceOf(name: string): DifferenceName | undefined {
   if (/^key usage for (encryption|certificates)/.test(name)) return "ellipticWithoutSigning";
   if (["empty key usage", "malformed netscapeType"].includes(name)) return "invalidExtension";
   if (/^(signed with (sha1|sha224|PSS and)|Ed448 key)/.test(name)) return "pinnedSignature";
+  if (name === "P-224 key") return "smallCurve";
   return name === "RSA-1024 key" ? "weakKey" : undefined;
 }
 
