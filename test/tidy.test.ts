@@ -228,7 +228,7 @@ const layersByFolder = {
   backup: [
     ["catalog"],
     ["archive"],
-    ["older"],
+    ["graph"],
     ["choice"],
     ["look-up", "retention", "cluster", "flags"],
     ["restore", "identity"],

@@ -111,3 +111,6 @@ export const isDamage = (error: unknown): error is BackupError =>
 /** Whether a listing has failed for a reason that does not pass. */
 export const isRefusedListing = (error: unknown): error is BackupError =>
   isOf(error, ["AccessDenied", "InvalidConfig", "BucketMissing"]);
+
+export const targetUnavailable = (message: string): BackupError =>
+  new BackupError("TargetUnavailable", `${message} Nothing was restored.`);

@@ -1,7 +1,7 @@
 /** Backup and restore Jobs: storages, manifests, what a Job does and what it reports. */
 
 export * from "./archive-types.ts";
-export { isFinalOrSafety } from "./catalog/family.ts";
+export { isFinalOrSafety } from "./catalog/manifests.ts";
 export { publicKeysIn } from "./encryption/public-keys.ts";
 export { BackupError, type BackupErrorCode, changedCodes } from "./errors.ts";
 export { features, neededRelease } from "./features.ts";

@@ -187,7 +187,7 @@ export interface DataIdentity {
   readonly isLate?: true;
 }
 
-/** Every object of a line repeats this (src/backup/choice/DESIGN.md#lines). */
+/** Every object of a line repeats this (src/backup/graph/DESIGN.md#lines). */
 export interface LineRecord {
   readonly id: string;
   /** The sequence of its first object. */

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { readArchive } from "../../src/backup/archive/index.ts";
 import { bumpFor } from "../../src/backup/restore/bump.ts";
 import { timeOfState } from "../../src/backup/restore/replay/open.ts";
+import { beyondReach } from "../../src/backup/standby/reach.ts";
 import { ArchiveView } from "../../src/backup/standby/view.ts";
 import { iso, MadeArchiver, storeOn } from "./archive/made-log.ts";
 import { lineage, madeManifest, store } from "./made-manifest.ts";
@@ -21,9 +22,15 @@ async function followed() {
   const time = iso(archiver.timeOf(10));
   const look = async (): Promise<string> => {
     await view.refresh("must");
-    return view
-      .beyondReach({ history: archiver.history.id, index: 10, revision: 10, time })
-      .join(" ");
+    const position = view.positionAt({
+      history: archiver.history.id,
+      index: 10,
+      revision: 10,
+      time,
+    });
+    const { warnings, problem } = beyondReach(view.graph, position, []);
+    if (problem !== undefined) throw problem;
+    return warnings.join(" ");
   };
   return { destination, archiver, segments, view, look };
 }

@@ -7,7 +7,7 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { type Descent, familyOf, sequenceOf } from "../catalog/family.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
 import { archivePrefix } from "../object-keys.ts";
 import type { Manifest, StoredObject } from "../types.ts";
 import {
@@ -242,18 +242,6 @@ export const isOpen = ({ fromMs, toMs }: ArchiveStretch): boolean => fromMs <= t
 
 export const manifestsOf = ({ backups }: ArchiveContents): Manifest[] =>
   backups.filter(hasManifest).map(({ manifest }) => manifest);
-
-/** The histories of a lineage's family. With a `schedule`, only that schedule's. */
-export function ofFamily(
-  catalog: ArchiveContents,
-  own: Descent & { readonly schedule?: string | undefined },
-): ArchiveContents {
-  const family = familyOf(own, manifestsOf(catalog));
-  const histories = catalog.histories.filter(
-    ({ lineage, schedule }) => family.has(lineage) && (own.schedule ?? schedule) === schedule,
-  );
-  return { ...catalog, histories };
-}
 
 /** In the order of their histories, and within one in the order of its log. */
 export const stretchesOf = ({ histories }: Pick<ArchiveContents, "histories">): ArchiveStretch[] =>

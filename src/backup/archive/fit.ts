@@ -4,9 +4,9 @@ import { utcText } from "../../lib/text/moment.ts";
 import type { quoinpb } from "../../proto/index.ts";
 import { BackupError, isDamage, isOf } from "../errors.ts";
 import type { ArchiveBase, ArchivedHistory } from "./contents.ts";
-import { toleranceMs } from "./descent.ts";
 import { openFrame, SegmentDamage } from "./frames.ts";
 import type { ArchiveStore, Segment } from "./names.ts";
+import { toleranceMs } from "./origin.ts";
 import {
   areDifferent,
   type EntryName,
@@ -16,7 +16,6 @@ import {
   pollSegments,
   readBatches,
 } from "./read.ts";
-import { mayBeLater } from "./resolved.ts";
 
 /** What the log says about an entry. */
 interface LoggedEntry {
@@ -146,3 +145,7 @@ async function* sightingsIn(
     return yield { name: batch && entryIn(batch, index), mark };
   }
 }
+
+/** A member's clock that was behind has dated its base too early. Only the Job's clock shows that. */
+export const mayBeLater = ({ manifest }: ArchiveBase, targetTime = ""): boolean =>
+  Date.parse(manifest.startTime) > Date.parse(targetTime) + toleranceMs;

@@ -9,12 +9,10 @@ export {
   isOpen,
   manifestsOf,
   noContents,
-  ofFamily,
   readArchive,
   stretchesOf,
   withStretches,
 } from "./contents.ts";
-export * from "./descent.ts";
 export { checkFit, lastSureIndex } from "./fit.ts";
 export { type FrameHeader, formatMax, type HistoryEnd, SegmentDamage } from "./frames.ts";
 export * from "./handovers.ts";
@@ -35,7 +33,7 @@ export {
   promiseMarginMs,
   type Segment,
 } from "./names.ts";
-export { withUnlisted } from "./newest-state.ts";
+export * from "./origin.ts";
 export { Promises } from "./promises.ts";
 export { type NewProof, writeProof } from "./proofs.ts";
 export {
@@ -49,17 +47,6 @@ export {
   startOfHistory,
 } from "./read.ts";
 export { writeRejection } from "./rejections.ts";
-export {
-  type ArchivedState,
-  choiceOfBackup,
-  choiceOfStretch,
-  described,
-  keysOf,
-  type ResolvedTarget,
-  SeveralLines,
-} from "./resolved.ts";
 export { byEnd } from "./runs.ts";
 export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";
-export { resolveTarget } from "./targets.ts";
-export { completeMsOf, type TimeLine, timeLineOf } from "./time-line.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

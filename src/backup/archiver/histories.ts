@@ -13,13 +13,13 @@ import {
   newHistoryId,
   newOrigin,
   noContents,
-  ofFamily,
   Promises,
   readArchive,
   startOfHistory,
 } from "../archive/index.ts";
 import type { JoinedAncestry } from "../cluster/log.ts";
 import { BackupError, isOf } from "../errors.ts";
+import { graphOf, historiesOfFamily } from "../graph/index.ts";
 import { findRelatives } from "../look-up/relatives.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/housekeeping.ts";
@@ -87,8 +87,9 @@ export class Histories {
     });
     const ancestry = await this.#members.ancestry(survey);
     const newest = newestOwn(catalog, o, survey.clusterId.toString(16), ancestry?.held);
+    const graph = graphOf({ prefix: store.prefix, contents: catalog });
     let cause: HistoryRecord["cause"] =
-      ofFamily(catalog, o).histories.length === 0 ? "First" : "Replaced";
+      historiesOfFamily(graph, o).length === 0 ? "First" : "Replaced";
     if (newest !== undefined) {
       const stored = await storedEnd(store, newest);
       const isEnded = newest.id === ended?.id;

@@ -6,24 +6,19 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
-  areConcurrent,
-  areOneLine,
-  completeMsOf,
   dueMsOf,
   endOf,
   idlePauseMsMax,
   isOpen,
   mergeSegments,
-  ofFamily,
   readArchive,
   readSealed,
-  rivalsOf,
-  type TimeLine,
-  timeLineOf,
   withStretches,
   writeSealed,
 } from "../archive/index.ts";
 import { ambiguityIn } from "../choice/choose.ts";
+import { completeMsOf, type TimeLine, timeLineOf } from "../choice/time-line.ts";
+import { areConcurrent, graphOf, historiesOfFamily, isSameLog, rivalsOf } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
@@ -140,9 +135,10 @@ export class Upkeep {
     if (await this.#check(history, writer, reader)) return againMs;
     writer.checked = stored;
     await this.#readRecipients(history, writer);
-    const family = ofFamily(catalog, o);
+    const graph = graphOf({ prefix: this.#store.prefix, contents: catalog });
+    const family = { ...catalog, histories: historiesOfFamily(graph, o) };
     const isRestorable = await this.#show(family, writer, members.clocks);
-    this.rival = rivalProblem(history, catalog, o.windowMs) ?? ambiguityIn(catalog);
+    this.rival = rivalProblem(history, catalog, o.windowMs) ?? ambiguityIn(graph);
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
@@ -311,7 +307,7 @@ function untilOthersAreDue(
   nowMs: number,
 ): number {
   const waits = histories
-    .filter((it) => !areOneLine(it, own) && !areConcurrent(it, own))
+    .filter((it) => !isSameLog(it, own) && !areConcurrent(it, own))
     .map((it) => dueMsOf(it) - nowMs)
     .filter((ms) => ms > 0 && ms <= 2 * idlePauseMsMax);
   return Math.min(...waits) + 2 * againMs;

@@ -1,136 +1,125 @@
-/** Chooses the state that a restore takes (src/backup/choice/DESIGN.md#the-choice). Does no I/O. */
+/** Chooses the state that a restore takes (../graph/DESIGN.md#heads). Does no I/O. */
 
-import {
-  type ArchiveContents,
-  type ArchivedState,
-  resolveTarget,
-  SeveralLines,
-  stretchesOf,
-  withUnlisted,
-} from "../archive/index.ts";
+import type { ArchivedHistory } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
-import { hasManifest, visibleDamage, type WholeBackup } from "../catalog/catalog.ts";
-import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/family.ts";
 import { BackupError } from "../errors.ts";
-import type { StoredState } from "../older/labels.ts";
-import type { Manifest } from "../types.ts";
 import {
-  areLinked,
-  hasGoneOn,
-  hasSavedSince,
-  type Line,
-  labelledBy,
-  linesIn,
-  overlap,
-} from "./lines.ts";
-import { aboutNewer, aboutOthers, severalHeads } from "./sentences.ts";
-
-/** As `--schedule` and `--lineage`. */
-export interface Narrowing {
-  readonly schedule?: string | undefined;
-  readonly lineage?: string | undefined;
-}
+  flawOf,
+  type Graph,
+  headsOf,
+  historiesAround,
+  isBackup,
+  type Narrowing,
+  type SelectedStates,
+  type StoredState,
+  select,
+  standingOf,
+  statesAround,
+  type Tip,
+} from "../graph/index.ts";
+import type { Manifest } from "../types.ts";
+import { endOfLog, unreachedLogs } from "./log-end.ts";
+import { type ArchivedState, SeveralClusters } from "./resolved.ts";
+import { aboutEarlier, aboutNewer, severalHeads } from "./sentences.ts";
+import { assertKnownFormat, isPoint, noStretch, resolvePoint, withHistory } from "./targets.ts";
 
 /** Without `resolved` and `backup`, nothing can be restored. */
 export interface ChosenState extends ArchivedState {
+  /** Set if no log is newer than this backup. */
+  readonly backup?: Manifest;
   /** Sentences that are no cause for concern. */
   readonly remarks: readonly string[];
 }
 
-export const isVerified = (it: WholeBackup): boolean =>
-  it.manifest.verified !== undefined && visibleDamage(it) === undefined;
-
-const hasLog = (line: Line): boolean => stretchesOf(line).length > 0;
+/** The history or the backup whose data the restore gives. */
+export const stateOf = ({ resolved, backup }: ChosenState): StoredState | undefined =>
+  resolved?.history ?? backup;
 
 /** Throws BackupError, with TargetUnavailable or AmbiguousSource. */
 export function choose(
-  all: ArchiveContents,
+  graph: Graph,
   target: ArchiveTarget = {},
-  { schedule, lineage }: Narrowing = {},
+  narrowing: Narrowing = {},
 ): ChosenState {
-  if (target.history !== undefined) return { ...resolveTarget(all, target), remarks: [] };
-  const lines = linesIn(all);
-  const isScheduled = (it: StoredState): boolean => (schedule ?? it.schedule) === it.schedule;
-  const asked = (lineage === undefined ? lines : labelledBy({ lineage }, lines)).filter((it) =>
-    it.states.some(isScheduled),
-  );
-  const statesOf = (some: readonly Line[]) =>
-    new Set(some.flatMap(({ states }) => states.filter(isScheduled)));
-  const within = (states: ReadonlySet<StoredState>): ArchiveContents => ({
-    ...all,
-    histories: all.histories.filter((it) => states.has(it)),
-  });
-  if ((target.targetTime ?? target.targetRevision ?? target.targetIndex) !== undefined)
-    return { ...resolveTarget(within(statesOf(asked)), target), remarks: [] };
-
-  const whole = all.backups.filter(hasManifest);
-  const verified = new Set(whole.filter(isVerified).map(({ manifest }) => manifest));
-  const heads = headsAmong(asked, (it) => hasLog(it) || it.backups.some((b) => verified.has(b)));
-  if (heads.length > 1) throw severalHeads(heads, verified);
-  const [head] = heads;
-  const meant = statesOf(asked.filter((it) => head === undefined || areLinked(it, head)));
-  const usable = [...verified].filter((it) => meant.has(it)).sort(newestFirst);
-  const whyNot = (it: Manifest): string | undefined => {
-    if (!isScheduled(it)) return "have another schedule";
-    if (!meant.has(it)) return "are of another cluster";
-    if (!verified.has(it)) return "are damaged or not verified";
-    if (isSafetyBackup(it)) return "hold data that a restore has replaced";
-    return lags(it, usable, head) ? "were taken without a quorum, and lack writes" : undefined;
-  };
-  const wanted = usable.filter((it) => whyNot(it) === undefined);
-  const state = resolveTarget(within(meant), {}, wanted);
-  const backup = state.resolved
-    ? undefined
-    : (state.backup ?? withUnlisted(wanted[0], wanted) ?? usable[0]);
-  const chosen = state.resolved?.history ?? backup;
-  if (chosen === undefined) return { ...state, remarks: [] };
-  const { warnings, remarks } = aboutOthers(chosen, asked, verified, state.warnings);
-  const newer = aboutNewer(chosen, all, state.among, whyNot);
-  return { ...state, ...(backup && { backup }), remarks, warnings: [...warnings, ...newer] };
-}
-
-/** Without a quorum, a backup may come from a member that lacks what an earlier backup has, or that was left behind. */
-const lags = (it: Manifest, usable: readonly Manifest[], head: Line | undefined): boolean =>
-  it.possiblyStale &&
-  ((head !== undefined && !head.backups.includes(it) && sequenceOf(it) > head.since) ||
-    usable.some(
-      (of) => it.cluster.clusterID === of.cluster.clusterID && it.revision < of.revision,
-    ));
-
-function headsAmong(lines: readonly Line[], isUsable: (it: Line) => boolean): Line[] {
-  const usable = lines.filter(isUsable);
-  // If a cluster has only unusable backups, its user must not get a stranger's data.
-  const counted = lines.filter(
-    (it) => usable.includes(it) || (it.backups.length > 0 && !usable.some((u) => areLinked(u, it))),
-  );
-  const heads: Line[] = [];
-  for (const [at, it] of [...counted.entries()].reverse()) {
-    // `resolveTarget` finds only the rivals of a head. So an ended line must not hide a log that went on beside it.
-    const counts = (later: Line): boolean => heads.includes(later) || !hasGoneOn(it, later);
-    if (!counted.slice(at + 1).some((later) => counts(later) && ends(later, it))) heads.unshift(it);
+  const { contents } = graph.own;
+  if (target.history !== undefined) {
+    if (isPoint(target)) return { ...resolvePoint(contents, target), remarks: [] };
+    return endOfHistory(graph, target.history);
   }
-  return heads;
+  const selection = select(graph, narrowing);
+  if (!isPoint(target)) return newestState(graph, selection);
+  const histories = contents.histories.filter((it) => selection.states.has(it));
+  return { ...resolvePoint({ ...contents, histories }, target), remarks: [] };
 }
 
-function ends(later: Line, earlier: Line): boolean {
-  // Whoever restores from this storage has chosen.
-  if (!areLinked(later, earlier)) return later.parent !== undefined && !hasGoneOn(earlier, later);
-  // `resolveTarget` compares the ends of logs, and may still refuse.
-  if (hasLog(later) && hasLog(earlier)) return true;
-  return !hasSavedSince(earlier, later) && !isCopyOf(later, earlier);
+function endOfHistory({ own }: Graph, id: string): ChosenState {
+  const contents = withHistory(own.contents, id);
+  assertKnownFormat(contents);
+  const among = contents.histories;
+  const history = among.find(({ stretches }) => stretches.length > 0);
+  if (history === undefined) {
+    unreachedLogs(among, among);
+    throw noStretch(contents);
+  }
+  const { resolved, notices } = endOfLog(history, among);
+  return { resolved, among, warnings: notices.map(({ text }) => text), remarks: [] };
 }
 
-/** Of one disk on two machines, either may be the one that was left behind. */
-const isCopyOf = ({ ids, states: [first] }: Line, earlier: Line): boolean =>
-  overlap(ids, earlier.ids) && !overlap(first?.origin?.places ?? [], earlier.places);
+function newestState(graph: Graph, selection: SelectedStates): ChosenState {
+  const heads = headsOf(graph, selection);
+  if (heads.length > 1) throw severalHeads(graph, heads);
+  assertKnownFormat(graph.own.contents);
+  const [head] = heads;
+  const among =
+    head === undefined
+      ? graph.own.contents.histories.filter((it) => selection.states.has(it))
+      : historiesAround(graph, selection, head.line);
+  if (head === undefined || (isBackup(head.state) && !graph.verified.has(head.state))) {
+    const warnings = unreachedLogs(among, among).map(({ text }) => text);
+    return { resolved: undefined, among, warnings, remarks: [] };
+  }
+  const { state } = head;
+  const { resolved, notices } = isBackup(state)
+    ? {
+        resolved: undefined,
+        notices: unreachedLogs(logsBeyond(graph, selection, head, among), among),
+      }
+    : endOfLog(state, among);
+  const earlier = aboutEarlier(graph, selection, head, notices);
+  return {
+    resolved,
+    ...(isBackup(state) && { backup: state }),
+    among,
+    warnings: [
+      ...notices.map(({ text }) => text),
+      ...earlier.warnings,
+      ...aboutNewer(graph, selection, head, among),
+    ],
+    remarks: earlier.remarks,
+  };
+}
+
+/** The histories that may have writes which no usable backup has. */
+function logsBeyond(
+  graph: Graph,
+  selection: SelectedStates,
+  { line }: Tip,
+  among: readonly ArchivedHistory[],
+): ArchivedHistory[] {
+  const around = statesAround(selection, line);
+  const backups = around
+    .filter(isBackup)
+    .filter((it) => !it.possiblyStale && flawOf(graph, it, around) === undefined);
+  return among.filter((log) => !backups.some((it) => standingOf(it, log, among) === "Later"));
+}
 
 /** Says so if a restore without a target would now ask which cluster is meant. */
-export function ambiguityIn(contents: ArchiveContents): string | undefined {
+export function ambiguityIn(graph: Graph): string | undefined {
   try {
-    choose(contents);
+    choose(graph);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    if (!(error instanceof SeveralLines)) return undefined;
+    if (!(error instanceof SeveralClusters)) return undefined;
     return (
       `A restore would now refuse to choose. ${error.candidates} ` +
       "Give each cluster a name or a prefix of its own, and delete the backups that you do not need."

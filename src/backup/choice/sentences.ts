@@ -1,22 +1,31 @@
 /** Tells the user what a choice has passed over, or why there is none. Does no I/O. */
 
 import { utcText } from "../../lib/text/moment.ts";
-import {
-  type ArchiveContents,
-  type ArchivedHistory,
-  choiceOfBackup,
-  choiceOfStretch,
-  endOf,
-  SeveralLines,
-  standingOf,
-} from "../archive/index.ts";
+import { type ArchivedHistory, endOf } from "../archive/index.ts";
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
-import { newestFirst } from "../catalog/family.ts";
+import { newestFirst } from "../catalog/manifests.ts";
 import type { BackupError } from "../errors.ts";
+import {
+  areOneFamily,
+  type Child,
+  endMsOf,
+  flawOf,
+  type Graph,
+  isBackup,
+  type Line,
+  lineOf,
+  type SelectedStates,
+  type StoredState,
+  sourcesOf,
+  standingOf,
+  statesAround,
+  type Tip,
+  targetsOf,
+} from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
-import type { StoredState } from "../older/labels.ts";
 import type { Manifest } from "../types.ts";
-import { areLinked, type Line, timeMsOf } from "./lines.ts";
+import { choiceOfLog, type LogNotice } from "./log-end.ts";
+import { choiceOfBackup, keysOf, SeveralClusters } from "./resolved.ts";
 
 /** A Job's report has 4 KiB. */
 const namedMax = 3;
@@ -25,90 +34,126 @@ const listed = (all: readonly string[]): string =>
   all.slice(0, namedMax).join("; ") +
   (all.length > namedMax ? `; and ${all.length - namedMax} more` : "");
 
+const choiceOf = (state: StoredState): string =>
+  isBackup(state) ? choiceOfBackup(state) : choiceOfLog(state);
+
 /** The flag that chooses the line's newest state, and what that has. Undefined if it has none. */
-export function newestOf(line: Line, verified?: ReadonlySet<Manifest>): string | undefined {
+export function choiceOfLine({ verified }: Graph, line: Line): string | undefined {
   const history = line.histories.findLast(({ stretches }) => stretches.length > 0);
-  const stretch = history?.stretches.at(-1);
-  const backup = line.backups.findLast((it) => verified?.has(it)) ?? line.backups.at(-1);
-  if (history && stretch && (backup?.revision ?? 0) <= endOf(history).revision)
-    return choiceOfStretch(stretch, history);
-  return backup && choiceOfBackup(backup);
+  const backup = line.backups.findLast((it) => verified.has(it)) ?? line.backups.at(-1);
+  const state = history && (backup?.revision ?? 0) <= endOf(history).revision ? history : backup;
+  return state && choiceOf(state);
 }
 
-export function severalHeads(heads: readonly Line[], verified: ReadonlySet<Manifest>): BackupError {
-  const isApart = (own: Line): boolean => !heads.some((it) => it !== own && areLinked(it, own));
-  const choices = heads.map(
-    (it) => `${isApart(it) ? `--lineage=${it.newest.lineage} or ` : ""}${newestOf(it, verified)}`,
-  );
+export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
+  const isApart = (head: Tip): boolean =>
+    !heads.some((it) => it !== head && areOneFamily(it.line, head.line));
+  const choices = heads.map((head) => {
+    const byLineage = isApart(head) ? `--lineage=${head.line.newest.lineage} or ` : "";
+    const isAlone = !heads.some((it) => it !== head && it.line === head.line);
+    // A log that still grows stays the newest state, so it is offered in place of an equal backup.
+    return `${byLineage}${isAlone ? choiceOfLine(graph, head.line) : choiceOf(head.state)}`;
+  });
   const what = heads.every(isApart)
     ? "Backups of unrelated clusters have this name, as after an emptied disk or beside a running copy"
     : "Several clusters of this name were alive at the same time";
-  return new SeveralLines(what, choices);
+  return new SeveralClusters(what, choices);
 }
 
-/** Names the parent, and the ended lines that nothing is known to have replaced. `said` may name some already. */
-export function aboutOthers(
-  chosen: StoredState,
-  lines: readonly Line[],
-  verified: ReadonlySet<Manifest>,
-  said: readonly string[],
+/** Names the parent, and the earlier lines that nothing is known to have replaced. It leaves out those that `notices` name. */
+export function aboutEarlier(
+  graph: Graph,
+  { lines }: SelectedStates,
+  { line: own, state }: Tip,
+  notices: readonly LogNotice[],
 ): { readonly warnings: string[]; readonly remarks: string[] } {
-  const own = lines.find(({ states }) => states.includes(chosen)) as Line;
-  const isSaid = ({ histories }: Line): boolean =>
-    histories.some(({ id }) => said.some((text) => text.includes(id)));
-  const earlier = lines.filter((it) => it.since < own.since && newestOf(it) && !isSaid(it));
-  const isReplaced = ({ id }: Line): boolean => lines.some((it) => it.replaces?.includes(id));
-  const parent = earlier.find(
-    ({ id, lineages }) =>
-      id === own.parent || (own.isOlder && chosen.ancestors?.[0] === lineages[0]),
+  const named = notices.map(({ history }) => lineOf(graph, history));
+  const earlier = lines.filter(
+    (it) => it.since < own.since && !named.includes(it) && choiceOfLine(graph, it) !== undefined,
   );
-  const [warnings, remarks] = [[...said], [] as string[]];
-  if (parent && own.replaces?.includes(parent.id))
-    remarks.push(`This cluster has replaced its parent: ${newestOf(parent, verified)}.`);
-  else if (parent) {
-    warnings.push(
-      `This is the data of a restored copy. If your clients used its parent, choose that: ${newestOf(parent, verified)}.`,
-    );
+  const warnings: string[] = [];
+  const remarks: string[] = [];
+  const parent = sourcesOf(graph, own, "restored").find((it) => earlier.includes(it));
+  if (parent !== undefined) {
+    const choice = choiceOfLine(graph, parent);
+    if (sourcesOf(graph, own, "replaced").includes(parent))
+      remarks.push(`This cluster has replaced its parent: ${choice}.`);
+    else {
+      warnings.push(
+        `This is the data of a restored copy. If your clients used its parent, choose that: ${choice}.`,
+      );
+    }
   }
-  const others = earlier.filter((it) => it !== parent && !isReplaced(it)).reverse();
+  const others = earlier
+    .filter((it) => it !== parent && targetsOf(graph, it, "replaced").length === 0)
+    .flatMap((it) => choiceOfLine(graph, it) ?? [])
+    .reverse();
   if (others.length > 0) {
-    const states = listed(others.map((it) => newestOf(it, verified) as string));
-    const isEmpty = "key" in chosen && chosen.origin?.keys === 0;
+    const isEmpty = isBackup(state) && state.origin?.keys === 0;
     warnings.push(
-      `The cluster's data was replaced${isEmpty ? ", and this backup has no keys" : ""}. This name had other data before: ${states}.`,
+      `The cluster's data was replaced${isEmpty ? ", and this backup has no keys" : ""}. This name had other data before: ${listed(others)}.`,
     );
   }
   return { warnings, remarks };
 }
 
-/** `among` are the histories that the archive's rules have compared already. */
+/** Names the newer backups and logs, and why they were not taken. `among` are the histories that were compared with the head. */
 export function aboutNewer(
-  chosen: StoredState,
-  { backups, histories }: ArchiveContents,
+  graph: Graph,
+  selection: SelectedStates,
+  head: Tip,
   among: readonly ArchivedHistory[],
-  whyNot: (it: Manifest) => string | undefined,
 ): string[] {
-  const endMs = "key" in chosen ? timeMsOf(chosen) : endOf(chosen).endMs;
-  const isNewer = (it: StoredBackup): boolean => {
-    if (!hasManifest(it))
-      return it.kind !== "deleting" && (parseArtifactKey(it.key)?.timeMs ?? 0) > endMs;
-    if ("key" in chosen) return newestFirst(it.manifest, chosen) < 0;
-    return standingOf(it.manifest, chosen, histories) === "Later";
+  const { backups, histories } = graph.own.contents;
+  const { state } = head;
+  const endMs = endMsOf(state);
+  const isNewer = (backup: StoredBackup): boolean => {
+    if (!hasManifest(backup))
+      return backup.kind !== "deleting" && (parseArtifactKey(backup.key)?.timeMs ?? 0) > endMs;
+    if (isBackup(state)) return newestFirst(backup.manifest, state) < 0;
+    return standingOf(backup.manifest, state, histories) === "Later";
   };
-  const causeOf = (it: StoredBackup): string => {
-    if (!hasManifest(it)) return "are incomplete, or have no readable manifest";
-    const otherwise = it.manifest.possiblyStale
-      ? "were taken without a quorum"
-      : "have no later write";
-    return whyNot(it.manifest) ?? otherwise;
-  };
+  const causeOf = (backup: StoredBackup): string =>
+    hasManifest(backup)
+      ? whyPassedOver(graph, selection, head, backup.manifest)
+      : "are incomplete, or have no readable manifest";
   const sentences = [...Map.groupBy(backups.filter(isNewer).reverse(), causeOf)].map(
     ([cause, some]) =>
       `Newer backups that ${cause}: ${some.length}. Passed over: ${listed(some.map(({ key }) => key))}.`,
   );
   const logs = histories
-    .filter((it) => !among.includes(it) && endOf(it).endMs > endMs)
-    .map((it) => `--history=${it.id} ends at ${utcText(endOf(it).endMs)}`);
+    .filter((it) => !among.includes(it) && endMsOf(it) > endMs)
+    .map((it) => `--history=${it.id} ends at ${utcText(endMsOf(it))}`);
   if (logs.length > 0) sentences.push(`Newer log of another cluster or schedule: ${listed(logs)}.`);
   return sentences;
+}
+
+const flawTexts = {
+  Unverified: "are damaged or not verified",
+  SafetyBackup: "hold data that a restore has replaced",
+  LacksWrites: "were taken without a quorum, and lack writes",
+} as const;
+
+function whyPassedOver(
+  graph: Graph,
+  selection: SelectedStates,
+  head: Tip,
+  backup: Manifest,
+): string {
+  if (selection.schedule !== undefined && backup.schedule !== selection.schedule)
+    return "have another schedule";
+  const around = statesAround(selection, head.line);
+  if (!around.includes(backup)) return "are of another cluster";
+  const flaw = flawOf(graph, backup, around);
+  if (flaw !== undefined) return flawTexts[flaw];
+  if (!backup.possiblyStale) return "have no later write";
+  return head.line.backups.includes(backup) ? "were taken without a quorum" : flawTexts.LacksWrites;
+}
+
+/** The child's revision and times. */
+export function describeChild({ revision, beginMs, endMs, lastBackup }: Child): string {
+  const times = `${revision > 0 ? `revision ${revision}, ` : ""}${utcText(beginMs)} to ${utcText(endMs)}`;
+  if (lastBackup === undefined) return `${times}, but no base yet, so it cannot be restored`;
+  const keys = keysOf(lastBackup);
+  return keys === "" ? times : `${times},${keys} in its last backup`;
 }

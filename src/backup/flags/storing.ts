@@ -1,7 +1,7 @@
 /** The flags of the commands that store something: save, archive and copy. */
 
 import { parsePeriod } from "../../lib/text/duration.ts";
-import { ancestorsMax } from "../catalog/family.ts";
+import { ancestorsMax } from "../catalog/manifests.ts";
 import {
   type ArchiveOptions,
   type KeepingOptions,

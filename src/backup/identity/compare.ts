@@ -3,14 +3,13 @@
 import { quoinpb } from "../../client/archive/index.ts";
 import type { Client } from "../../client/index.ts";
 import { type ArchiveStore, endOf } from "../archive/index.ts";
-import type { Line } from "../choice/lines.ts";
 import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
 import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
+import { clusterIdOf, type Line } from "../graph/index.ts";
 import type { Job } from "../job.ts";
-import { compareHashes, type Evidence } from "../older/hashes.ts";
-import { clusterIdOf } from "../older/labels.ts";
 import type { Manifest } from "../types.ts";
-import { hasItsId, isAtItsPlace, isHeld, type RunningCluster } from "./line.ts";
+import { compareHashes, type Evidence } from "./hashes.ts";
+import { hasItsId, isAtItsPlace, isHeld, type RunningCluster } from "./running.ts";
 
 export interface AskedCluster extends Pick<Job, "signal" | "nowMs"> {
   readonly client: Client;
@@ -31,7 +30,7 @@ export async function compare(
   if (clusterIdOf(line.newest) !== own.clusterID) return "Other";
   // An older release's line may hold several clusters, and only the last one can go on.
   const history = line.histories.findLast((it) =>
-    isHeld(own, line) ? own.held.includes(it.id) : it === line.newest || !line.isOlder,
+    isHeld(own, line) ? own.held.includes(it.id) : it === line.newest || !line.isInferred,
   );
   // A copy may have saved into a line whose log this cluster still writes.
   const last = line.backups.findLast((it) => !it.possiblyStale) ?? line.backups.at(-1);

@@ -4,36 +4,33 @@ import { hostname } from "node:os";
 import { quoinpb } from "../../client/archive/index.ts";
 import { RpcError } from "../../client/index.ts";
 import { messageOf } from "../../lib/caught.ts";
-import {
-  type ArchiveContents,
-  lastTakeovers,
-  nextSequence,
-  promotionMark,
-} from "../archive/index.ts";
-import type { Descent } from "../catalog/family.ts";
-import { type Line, linesIn, overlap, unique } from "../choice/lines.ts";
+import { type ArchiveContents, lastTakeovers, nextSequence } from "../archive/index.ts";
 import { askTimeoutMs, probe } from "../cluster/log.ts";
 import { BackupError } from "../errors.ts";
+import {
+  defaultSchedule,
+  type Graph,
+  graphOf,
+  type Labels,
+  type Line,
+  overlap,
+  promotionRef,
+  takeoverPoints,
+  unique,
+} from "../graph/index.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
+import { classify, namedParent } from "./classify.ts";
 import { type AskedCluster, compare } from "./compare.ts";
-import { defaultSchedule } from "./default-schedule.ts";
-import {
-  candidatesOf,
-  continuedLine,
-  hasItsId,
-  newLine,
-  type OwnLine,
-  parentOf,
-  type RunningCluster,
-  recordOf,
-} from "./line.ts";
+import { candidatesOf, continuedLine } from "./continued.ts";
 import { placesOf, suffixOf } from "./places.ts";
 import { parentWithoutId } from "./presumed-parent.ts";
+import { continuedRecord, newRecord, type OwnLine } from "./record.ts";
+import { hasItsId, type RunningCluster } from "./running.ts";
 
 export interface Identified {
   /** They replace the command's own, where it has defaults. */
-  readonly labels: Descent & { readonly schedule?: string };
+  readonly labels: Labels & { readonly schedule?: string };
   readonly origin: Pick<BackupOrigin, "identity" | "line" | "places">;
   /** Why the line is not known. */
   readonly problem?: string;
@@ -61,7 +58,8 @@ export async function identify(
     const parents = identity?.parents && { parents: identity.parents.slice(0, parentsMax) };
     origin = { places, ...(identity && { identity: { ...identity, ...parents } }) };
     if (contents === undefined) return { labels: { lineage: o.lineage }, origin };
-    const { line, lineage, ancestors: found = [] } = await lineOf(own, contents, asked);
+    const graph = graphOf({ prefix: own.prefix, contents });
+    const { line, lineage, ancestors: found = [] } = await findLine(own, graph, asked);
     const ancestors = unique([...(o.ancestors ?? []), ...found]);
     const schedule = o.schedule ?? (own.given ? undefined : scheduleOf(o, lineage));
     return {
@@ -98,7 +96,11 @@ async function describe(
   const { held, past, identity } = answer?.ancestry ?? quoinpb.newAncestry({});
   const clusterID = clusterId.toString(16);
   return {
-    ...{ prefix: store.prefix, clusterID, held, past, identity: identityOf(identity) },
+    prefix: store.prefix,
+    clusterID,
+    held,
+    past,
+    identity: identityOf(identity),
     places: placesOf(members, client.endpoints, hostname()),
     given: lineage === unknownLineage ? undefined : { lineage, ...(ancestors && { ancestors }) },
     stem: clusterID + suffixOf(members, endpoint, hostname()),
@@ -116,32 +118,34 @@ function identityOf(record: quoinpb.Identity | undefined): DataIdentity | undefi
   };
 }
 
-async function lineOf(
-  own: RunningCluster,
-  contents: ArchiveContents,
-  asked: AskedCluster,
-): Promise<OwnLine> {
-  const all = linesIn(contents);
-  const begun = await begunUnlisted(own, all, asked);
-  const lines = begun ? all.filter((it) => it.since < begun.since) : all;
-  const continued = await continuedLine(own, lines, (it, needsProof) =>
-    compare(own, it, asked, needsProof),
-  );
-  if (continued !== undefined) return recordOf(own, continued);
-  const [likeliest] = candidatesOf(own, lines);
-  // A member without a quorum may only lag.
-  if (asked.member.possiblyStale && likeliest !== undefined) {
-    if (own.given || hasItsId(own, likeliest)) return recordOf(own, likeliest);
-    throw new BackupError(
-      "ClusterUnreachable",
-      `${asked.member.endpoint} has no quorum and lacks data that the storage has of its cluster's ID, so it lags or is ` +
-        "of another cluster. Nothing was stored; to store its data, set --lineage to a new name.",
-    );
-  }
-  const parent = parentOf(own, lines) ?? (await parentWithoutId(own, lines, asked));
-  const since = begun?.since ?? nextSequence(contents, asked.nowMs());
+async function findLine(own: RunningCluster, whole: Graph, asked: AskedCluster): Promise<OwnLine> {
+  const begun = await begunUnlisted(own, whole.lines, asked);
+  const lines = whole.lines.filter((it) => begun === undefined || it.since < begun.since);
+  const graph = { ...whole, lines };
+  const continued =
+    (await continuedLine(own, lines, (it, needsProof) => compare(own, it, asked, needsProof))) ??
+    laggedLine(own, lines, asked);
+  if (continued !== undefined) return continuedRecord(graph, own, continued);
+  const parent = namedParent(own, lines) ?? (await parentWithoutId(own, lines, asked));
+  const since = begun?.since ?? nextSequence(graph.own.contents, asked.nowMs());
   const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked));
-  return newLine(own, lines, { since, parent, isHandedOver });
+  return newRecord(graph, own, classify(own, lines, { parent, isHandedOver }), since);
+}
+
+/** A member without a quorum may only lag, so it contradicts no line. */
+function laggedLine(
+  own: RunningCluster,
+  lines: readonly Line[],
+  { member }: AskedCluster,
+): Line | undefined {
+  const [likeliest] = candidatesOf(own, lines);
+  if (!member.possiblyStale || likeliest === undefined) return undefined;
+  if (own.given || hasItsId(own, likeliest)) return likeliest;
+  throw new BackupError(
+    "ClusterUnreachable",
+    `${member.endpoint} has no quorum and lacks data that the storage has of its cluster's ID, so it lags or is ` +
+      "of another cluster. Nothing was stored; to store its data, set --lineage to a new name.",
+  );
 }
 
 /** The cluster's line, if only Jobs that could not list have stored there. Its parent is then still to be found. */
@@ -151,8 +155,7 @@ async function begunUnlisted(
   asked: AskedCluster,
 ): Promise<Line | undefined> {
   const [line, fork] = lines.filter((it) => hasItsId(own, it));
-  if (!own.given || !line || fork || line.isOlder) return undefined;
-  if (line.states.some(({ origin }) => origin?.line)) return undefined;
+  if (!own.given || !line || fork || line.isInferred || line.record) return undefined;
   return (await compare(own, line, asked, false)) === "Other" ? undefined : line;
 }
 
@@ -162,9 +165,7 @@ async function hasTakenOver(
   { client, member, store }: AskedCluster,
 ): Promise<boolean> {
   if (parent.histories.length === 0) return false;
-  const marks = (await lastTakeovers(store))
-    .filter(({ history }) => parent.histories.some(({ id }) => id === history))
-    .map(({ history = "", revision = 0 }) => promotionMark(history, revision));
+  const marks = takeoverPoints(parent, await lastTakeovers(store)).map(promotionRef);
   if (marks.length === 0 || overlap(marks, own.past)) return marks.length > 0;
   // Only the member that was the standby remembers its promotion.
   const answers = await Promise.allSettled(client.endpoints.map((it) => probe(client, it)));

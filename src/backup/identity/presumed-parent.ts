@@ -1,11 +1,10 @@
 /** Finds what a cluster was restored from without an ID. etcd and older releases record no parent. */
 
-import { sequenceOf } from "../catalog/family.ts";
-import { type Line, labelledBy } from "../choice/lines.ts";
-import { compareHashes } from "../older/hashes.ts";
-import { clusterIdOf } from "../older/labels.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import { clusterIdOf, type Line, linesOfFamily } from "../graph/index.ts";
 import type { AskedCluster } from "./compare.ts";
-import { isAtItsPlace, type RunningCluster } from "./line.ts";
+import { compareHashes } from "./hashes.ts";
+import { isAtItsPlace, type RunningCluster } from "./running.ts";
 
 /** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
 const bumpMin = 100_000;
@@ -31,7 +30,7 @@ export async function parentWithoutId(
 function presumedParent(own: RunningCluster, lines: readonly Line[]): Line | undefined {
   // A copied disk or a folder that was put back has the bump of its original.
   if (lines.some(({ newest }) => clusterIdOf(newest) === own.clusterID)) return undefined;
-  const named = own.given && labelledBy(own.given, lines);
+  const named = own.given && linesOfFamily(lines, own.given);
   const byLastUse = (named ?? lines).toSorted(
     (a, b) => sequenceOf(a.newest) - sequenceOf(b.newest),
   );

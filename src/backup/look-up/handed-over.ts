@@ -5,31 +5,28 @@ import {
   type ArchivedHistory,
   type ArchivePlace,
   endOf,
-  hasClosedSource,
   lastTakeovers,
-  promotionIn,
-  resolveTarget,
   takerOf,
 } from "../archive/index.ts";
-import type { TimeLine } from "../archive/time-line.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
+import { resolvePoint } from "../choice/targets.ts";
+import type { TimeLine } from "../choice/time-line.ts";
 import { BackupError, isOf } from "../errors.ts";
+import {
+  type Graph,
+  graphOf,
+  isHandover,
+  nameOf,
+  otherSides,
+  wasPromoted,
+} from "../graph/index.ts";
 import type { ListedGap } from "./list-result.ts";
 import { findRelatives } from "./relatives.ts";
-
-/** The promotions that this history's data has gone through, the last one first. */
-const promotionsOf = ({ origin }: ArchivedHistory) =>
-  origin?.parents?.flatMap((it) => promotionIn(it) ?? []) ?? [];
-
-const wasPromotedFrom = (child: ArchiveContents, parent: ArchiveContents): boolean =>
-  child.histories
-    .flatMap(promotionsOf)
-    .some(({ history }) => parent.histories.some(({ id }) => id === history));
 
 function hasTarget(contents: ArchiveContents, target: ArchiveTarget): boolean {
   return contents.histories.some(({ id }) => {
     try {
-      return resolveTarget(contents, { ...target, history: id }).resolved !== undefined;
+      return resolvePoint(contents, { ...target, history: id }).resolved !== undefined;
     } catch (error) {
       if (error instanceof BackupError) return false;
       throw error;
@@ -49,20 +46,19 @@ export interface OtherSide {
 /** Undefined if the name has neither handed over nor taken over, or if the storage cannot show that. */
 export async function findOtherSide(
   place: ArchivePlace,
-  own: ArchiveContents,
+  graph: Graph,
   target: ArchiveTarget = {},
 ): Promise<OtherSide | undefined> {
   if ((target.targetTime ?? target.targetRevision) === undefined) return undefined;
   try {
-    const [last] = await lastTakeovers(place);
-    if (last === undefined && own.histories.flatMap(promotionsOf).length === 0) return undefined;
-    const sides = (await findRelatives(place, own)).found.filter(
-      ({ contents }) =>
-        (last !== undefined && wasPromotedFrom(contents, own)) || wasPromotedFrom(own, contents),
-    );
+    const takeovers = await lastTakeovers(place);
+    const [last] = takeovers;
+    if (last === undefined && !wasPromoted(graph)) return undefined;
+    const relatives = await findRelatives(place, graph.own.contents);
+    const sides = otherSides(graphOf({ ...graph.own, takeovers }, relatives.found));
     const having = sides.filter(({ contents }) => hasTarget(contents, target));
     const flags = (having.length > 0 ? having : sides)
-      .map(({ prefix }) => `--cluster=${prefix.slice(0, -1)}`)
+      .map((it) => `--cluster=${nameOf(it)}`)
       .join(" or ");
     const sentences = [
       last && `This cluster handed over to ${takerOf(last)} at revision ${last.revision}.`,
@@ -98,17 +94,17 @@ export const wasReopened = ({ stretches }: ArchivedHistory): boolean =>
 /** Marks the gaps that begin at a source's last write, and end in the data that its standby took over. */
 export async function withHandovers(
   place: ArchivePlace,
+  { own }: Graph,
   histories: readonly ArchivedHistory[],
   { gaps, windows: stretches }: TimeLine,
 ): Promise<readonly ListedGap[]> {
   if (!gaps.some(({ cause }) => cause === "Replaced")) return gaps;
-  const planned = (await lastTakeovers(place)).filter((it) => it.standby && hasClosedSource(it));
+  const graph = graphOf({ ...own, takeovers: await lastTakeovers(place) });
   return gaps.map((gap) => {
     const before = stretches.findLast(({ to }) => to === gap.from);
     const next = histories[histories.findIndex(({ id }) => id === before?.history) + 1];
-    const endsThere = (it: { history?: string; revision?: number }): boolean =>
-      it.history === before?.history && it.revision === before?.lastRevision;
-    const isHandover = planned.some(endsThere) && next && promotionsOf(next).some(endsThere);
-    return gap.cause === "Replaced" && isHandover ? { ...gap, handedOver: true } : gap;
+    if (gap.cause !== "Replaced" || before === undefined || next === undefined) return gap;
+    const end = { history: before.history, revision: before.lastRevision };
+    return isHandover(graph, end, next) ? { ...gap, handedOver: true } : gap;
   });
 }

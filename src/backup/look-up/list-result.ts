@@ -2,8 +2,8 @@
 
 import { binarySize } from "../../lib/text/sizes.ts";
 import { table } from "../../lib/text/table.ts";
-import type { TimeLine } from "../archive/time-line.ts";
 import type { Gap } from "../archive-types.ts";
+import type { TimeLine } from "../choice/time-line.ts";
 import type { BackupProof, Lock } from "../types.ts";
 
 /** The optional fields come from the manifest. */

@@ -1,7 +1,6 @@
 /** `quoin backup list`: what a storage holds. */
 
-import { ofFamily, readArchive } from "../archive/contents.ts";
-import { timeLineOf } from "../archive/time-line.ts";
+import { readArchive } from "../archive/contents.ts";
 import {
   hasManifest,
   hiddenIfAllowed,
@@ -10,6 +9,8 @@ import {
   visibleDamage,
 } from "../catalog/catalog.ts";
 import { ambiguityIn } from "../choice/choose.ts";
+import { timeLineOf } from "../choice/time-line.ts";
+import { graphOf, historiesOfFamily } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix, parseArtifactKey } from "../object-keys.ts";
 import type { ListJobOptions } from "../options.ts";
@@ -54,15 +55,16 @@ async function listArchives(
     const catalog = await readArchive({ destination, prefix }, known);
     for (const { key, format } of catalog.newer)
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
-    const problem = ambiguityIn(catalog);
+    const graph = graphOf({ prefix, contents: catalog });
+    const problem = ambiguityIn(graph);
     if (problem) logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem });
     for (let left = catalog.histories; left.length > 0; ) {
       const { lineage } = left.at(-1) as (typeof left)[number];
-      const { histories } = ofFamily({ ...catalog, histories: left }, { lineage });
+      const histories = historiesOfFamily(graph, { lineage }).filter((it) => left.includes(it));
       for (const { contradiction: problem } of histories)
         if (problem) logger.warn("a history cannot be restored", { problem });
       const line = timeLineOf({ histories });
-      const gaps = await withHandovers({ destination, prefix }, histories, line);
+      const gaps = await withHandovers({ destination, prefix }, graph, histories, line);
       archives.push({ cluster: prefix.slice(0, -1), lineage, ...line, gaps });
       left = left.filter((it) => !histories.includes(it));
     }

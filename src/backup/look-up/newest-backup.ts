@@ -1,10 +1,9 @@
 /** Gives the chosen backup, or says why a storage has none. */
 
-import { type ArchiveContents, manifestsOf } from "../archive/index.ts";
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
-import { withFamily } from "../catalog/family.ts";
 import type { ChosenState } from "../choice/choose.ts";
 import { BackupError } from "../errors.ts";
+import { type Graph, withFamily } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
@@ -38,7 +37,7 @@ export function noneOf(
 
 /** What a look-up has read and chosen. */
 export interface KnownBackups extends Pick<ChosenState, "backup"> {
-  readonly catalog: ArchiveContents;
+  readonly graph: Graph;
 }
 
 /**
@@ -48,11 +47,9 @@ export interface KnownBackups extends Pick<ChosenState, "backup"> {
 export const chosenBackup = async (
   choice: BackupChoice,
   job: Job,
-  { backup, catalog }: KnownBackups,
+  { backup, graph }: KnownBackups,
 ): Promise<Manifest | undefined> =>
-  backup
-    ? withFamily(backup, manifestsOf(catalog))
-    : await assertEmpty(choice, catalog.backups, job);
+  backup ? withFamily(graph, backup) : await assertEmpty(choice, graph.own.contents.backups, job);
 
 async function assertEmpty(
   choice: BackupChoice,

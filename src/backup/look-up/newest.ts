@@ -1,16 +1,17 @@
 /** `quoin backup newest`: finds the state that a restore without a key takes. */
 
-import type { ResolvedTarget } from "../archive/index.ts";
+import type { ResolvedTarget } from "../choice/resolved.ts";
+import { withFamily } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { NewestOptions } from "../options.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { chosenBackup, nothingStored } from "./newest-backup.ts";
-import { findTarget, reported } from "./target.ts";
+import { findTarget } from "./target.ts";
 
 export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): Promise<JobReport> {
   const { destination, steps } = job;
   const target = await steps.run("find", () => findTarget(choice, choice.target, job));
-  const { catalog, resolved, warnings, remarks } = target;
+  const { graph, resolved, warnings, remarks } = target;
   const report = (sentences: readonly string[], more: Partial<JobReport>): JobReport => ({
     outcome: "Succeeded",
     message: [...sentences, ...warnings, ...remarks].filter(Boolean).join(" "),
@@ -19,7 +20,7 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
     seconds: steps.seconds(),
   });
   if (resolved !== undefined) {
-    const manifest = reported(resolved.base.manifest, catalog);
+    const manifest = withFamily(graph, resolved.base.manifest);
     // It needs no private key. Those that it gets must open the base.
     if (job.keys.hasPrivateKeys) job.keys.assertOpens(manifest);
     const uri = uriOf(destination, manifest.key);

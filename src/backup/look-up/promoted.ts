@@ -1,14 +1,10 @@
 /** Finds a cluster that was promoted from this one's archive. It lists no log but that cluster's last. */
 
-import {
-  type ArchivePlace,
-  type HistoryRecord,
-  pollSegments,
-  promotionIn,
-} from "../archive/index.ts";
+import { type ArchivePlace, type HistoryRecord, pollSegments } from "../archive/index.ts";
 import type { Successor } from "../archive-types.ts";
-import { sequenceOf } from "../catalog/family.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
 import { isRefusedListing } from "../errors.ts";
+import { descendsFrom, promotionBeside } from "../graph/index.ts";
 import { inGroups, namesIn, type Sample, samplesOf } from "./relatives.ts";
 
 /** A cluster that has stored nothing for this long counts as deleted, as after a rehearsal. */
@@ -44,18 +40,13 @@ export async function findPromoted(
       : it.id === history;
   const own = here.filter(isHistory).findLast(isOwn);
   if (own === undefined) return undefined;
-  const ancestry = [own.id, ...(own.origin?.parents ?? [])];
-  // A cluster that itself descends from that promotion has its writes.
-  const promotionOf = ({ origin }: Sample) =>
-    origin?.parents
-      ?.filter((it) => !ancestry.includes(it))
-      .map(promotionIn)
-      .find((it) => it !== undefined && ancestry.includes(it.history));
+  const promotionOf = (sample: Sample) => promotionBeside(own, sample);
   const examine = async (name: string): Promise<Successor[]> => {
     const promoted = (name === prefix ? here : await samplesIn(name)).filter(promotionOf);
-    const [newest, log] = [promoted.at(-1), promoted.findLast(isHistory)];
+    const newest = promoted.at(-1);
+    const log = promoted.findLast(isHistory);
     // The list of parents is cut, so it may have lost an ancestor's mark.
-    if (newest === undefined || ancestry.includes(log?.id ?? "")) return [];
+    if (newest === undefined || (log && descendsFrom(own, log))) return [];
     const segments = log ? await pollSegments({ destination, prefix: name }, log.id) : [];
     const lastMs = Math.max(segments.at(-1)?.endMs ?? 0, sequenceOf(newest));
     if (nowMs - lastMs > silenceMsMax[log ? "log" : "backups"]) return [];

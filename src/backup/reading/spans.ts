@@ -1,7 +1,8 @@
 /** Finds the revisions of a running cluster whose log the archive has. */
 
-import { type ArchivedHistory, areOneLine, readArchive } from "../archive/index.ts";
+import { type ArchivedHistory, readArchive } from "../archive/index.ts";
 import type { ArchiveStore } from "../archive/names.ts";
+import { isSameLog } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { awaitSegment, waitFor } from "../look-up/waiting.ts";
 
@@ -33,7 +34,7 @@ export async function loggedSpans(
     const { histories } = await readArchive(store);
     const own = histories.filter((it) => BigInt(`0x${it.clusterID}`) === BigInt(`0x${clusterId}`));
     const last = own.findLast(({ id }) => (history ?? id) === id);
-    return own.filter((it) => last !== undefined && areOneLine(it, last));
+    return own.filter((it) => last !== undefined && isSameLog(it, last));
   };
   const line = await readLine();
   const last = line.at(-1);

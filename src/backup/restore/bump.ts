@@ -7,10 +7,11 @@ import {
   readArchive,
 } from "../archive/index.ts";
 import { isRefusedListing } from "../errors.ts";
+import { bumpIn, bumpRef, type Graph } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { growsAgain } from "../look-up/waiting.ts";
-import { isClusterPrefix, shortHash } from "../object-keys.ts";
+import { isClusterPrefix } from "../object-keys.ts";
 import type { SeedOptions } from "../options.ts";
 import { identityOf } from "./member.ts";
 
@@ -25,7 +26,7 @@ export interface RevisionBump {
 /** A cluster's name in a storage, and what has been read of it. */
 export interface KnownRevisions {
   readonly store: ArchiveStore;
-  readonly catalog?: ArchiveContents;
+  readonly graph?: Graph;
   readonly relatives?: Relatives;
 }
 
@@ -82,26 +83,25 @@ export async function chooseBump(
   if (o.revisionBump === 0 || !isClusterPrefix(store.prefix)) return asked;
   let catalog: ArchiveContents;
   try {
-    catalog = known.catalog ?? (await readArchive(store));
+    catalog = known.graph?.own.contents ?? (await readArchive(store));
   } catch (error) {
     if (!isRefusedListing(error)) throw error;
     const note = "The storage cannot be listed, so the bump does not count its later revisions.";
     return { ...asked, note, warning: note };
   }
   // Several members leave this restore's name and bump among their parents, for a member that comes late.
-  const same = `${identityOf(o).clusterID} ${past[0]} ${revision} ${o.revisionBump}`;
-  const name = `restore-${shortHash(same)}-`;
+  const restore = `${identityOf(o).clusterID} ${past[0]} ${revision} ${o.revisionBump}`;
   const startWith = (bump: RevisionBump): RestoreStart => ({
     ...bump,
-    past: isAlone(o) ? past : past.toSpliced(1, 0, `${name}${bump.revisionBump}`),
+    past: isAlone(o) ? past : past.toSpliced(1, 0, bumpRef(restore, bump.revisionBump)),
   });
   for (const history of isAlone(o) ? [] : catalog.histories.toReversed()) {
-    const given = history.origin?.parents?.find((it) => it.startsWith(name))?.slice(name.length);
+    const given = bumpIn(history.origin?.parents, restore);
     if (given === undefined || !(await growsAgain(store, [history], job))) continue;
     const note =
       "The other members of this restore are running, so this one has their bump. " +
       "To restore anew, use another token.";
-    return startWith({ revisionBump: Number(given), note });
+    return startWith({ revisionBump: given, note });
   }
   const relatives = known.relatives ?? (await findRelatives(store, catalog));
   const all = [catalog, ...relatives.found.map(({ contents }) => contents)];

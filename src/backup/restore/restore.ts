@@ -2,9 +2,9 @@
 
 import { dirname } from "node:path";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
+import { pastOf } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { findTarget, storeOf } from "../look-up/target.ts";
-import { pastOf } from "../older/strays.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";

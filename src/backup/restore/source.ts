@@ -4,6 +4,7 @@ import { noContents } from "../archive/index.ts";
 import { hiddenIfAllowed, readBackup, readCatalog } from "../catalog/catalog.ts";
 import { choose } from "../choice/choose.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
+import { graphOf } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { chosenBackup, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
 import { storeOf } from "../look-up/target.ts";
@@ -56,12 +57,13 @@ async function newest(choice: BackupChoice, job: Job, known?: KnownBackups): Pro
 }
 
 async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackups> {
-  const backups = await readCatalog(job.destination, storeOf(choice, job).prefix);
-  const catalog = { ...noContents, backups };
-  const chosen = choose(catalog, {}, choice);
+  const { prefix } = storeOf(choice, job);
+  const backups = await readCatalog(job.destination, prefix);
+  const graph = graphOf({ prefix, contents: { ...noContents, backups } });
+  const chosen = choose(graph, {}, choice);
   for (const problem of chosen.warnings)
     job.logger.warn("this may not be the wanted backup", { problem });
-  return { ...chosen, catalog };
+  return { ...chosen, graph };
 }
 
 async function byKey(key: string, { destination, logger }: Job): Promise<FoundSource> {

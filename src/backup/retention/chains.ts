@@ -4,21 +4,20 @@ import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   manifestsOf,
-  ofFamily,
   readArchive,
   stretchesOf,
 } from "../archive/contents.ts";
-import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "../archive/expiry.ts";
 import { timeOfBase } from "../archive/history-record.ts";
 import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
-import type { Descent } from "../catalog/family.ts";
 import { isOf } from "../errors.ts";
+import { graphOf, historiesOfFamily, type Labels } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";
+import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "./expiry.ts";
 
 /** Which backups and histories a schedule's retention is about. */
-export interface ChainScope extends Descent, Pick<ExpiryRules, "windowMs" | "lockMs"> {
+export interface ChainScope extends Labels, Pick<ExpiryRules, "windowMs" | "lockMs"> {
   /** `<namespace>/<cluster>/`: nothing else is looked at. */
   readonly prefix: string;
   /** `<namespace>/<name>`. An archiver without a schedule owns only its log and its extra bases. */
@@ -93,7 +92,8 @@ export class Chains {
   }
 
   #narrowed(all: ArchiveContents): ArchiveContents {
-    const histories = ofFamily(all, this.#scope).histories.filter(
+    const graph = graphOf({ prefix: this.#scope.prefix, contents: all });
+    const histories = historiesOfFamily(graph, this.#scope).filter(
       ({ id, schedule }) => schedule === this.#scope.schedule && !this.#foreign.includes(id),
     );
     return { ...all, histories };

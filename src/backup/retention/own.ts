@@ -1,9 +1,15 @@
-/** Says whose backups a run of retention may delete (src/backup/choice/DESIGN.md#retention). Does no I/O. */
+/** Says whose backups a run of retention may delete (../graph/DESIGN.md#retention). Does no I/O. */
 
-import type { ArchiveContents } from "../archive/index.ts";
-import { sequenceOf } from "../catalog/family.ts";
-import { type Line, linesIn, overlap, replacedBy, timeMsOf } from "../choice/lines.ts";
-import type { StoredState } from "../older/labels.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import {
+  beginMsOf,
+  forksOf,
+  type Graph,
+  type Line,
+  overlap,
+  replacedBy,
+  type StoredState,
+} from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";
 
@@ -15,57 +21,67 @@ export interface OwnMark {
   readonly present?: string | undefined;
 }
 
+type Run = OwnMark & { readonly lineage: string };
+
 /** By then, a cluster that only seemed replaced or moved has stored again, or is missed. */
 const graceMs = 7 * 86_400_000;
 /** A Job that reaches its member on loopback may have another host name at each run. */
 const earlierPlacesMax = 2;
 
-export function ownStates(
-  contents: ArchiveContents,
-  { lineage, line, history, present }: OwnMark & { readonly lineage: string },
-  nowMs: number,
-): ReadonlySet<StoredState> {
-  const lines = linesIn(contents);
-  const isUnmarked = (line ?? history ?? present) === undefined;
-  const isOwn = (it: Line): boolean =>
-    it.id === line ||
-    it.histories.some(({ id }) => id === history) ||
-    it.backups.some(({ key }) => key === present) ||
-    (isUnmarked && it.lineages.includes(lineage));
-  const [own] = lines.filter(isOwn).sort((a, b) => sequenceOf(b.newest) - sequenceOf(a.newest));
-  if (own?.isOlder ?? isUnmarked)
-    return new Set(lines.flatMap((it) => (it.isOlder ? it.states : [])));
+const isMarked = ({ line, history, present }: OwnMark): boolean =>
+  (line ?? history ?? present) !== undefined;
+
+function lineOfRun({ lines }: Graph, run: Run): Line | undefined {
+  const isOwn = ({ id, histories, backups, lineages }: Line): boolean =>
+    id === run.line ||
+    histories.some((it) => it.id === run.history) ||
+    backups.some(({ key }) => key === run.present) ||
+    (!isMarked(run) && lineages.includes(run.lineage));
+  return lines.filter(isOwn).sort((a, b) => sequenceOf(b.newest) - sequenceOf(a.newest))[0];
+}
+
+/** The objects of the run's line and of those that it has replaced, without the backups that must stay. */
+export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<StoredState> {
+  const own = lineOfRun(graph, run);
+  // Releases before IDs went by the labels alone, which the caller checks.
+  if (own === undefined ? !isMarked(run) : own.isInferred)
+    return new Set(graph.lines.flatMap((it) => (it.isInferred ? it.states : [])));
   if (own === undefined) return new Set();
-  const replaced = replacedBy(own, lines);
-  const states = new Set([own, ...replaced].flatMap((it) => it.states));
-  for (const it of spared(own, replaced, lines, nowMs)) states.delete(it);
+  const lines = [own, ...replacedBy(graph, own)];
+  const presentMs = provenNowMs(own.states.map(beginMsOf), nowMs, graceMs);
+  const isInGrace = (backup: Manifest): boolean =>
+    presentMs - Math.max(beginMsOf(backup), own.since) < graceMs;
+  const states = new Set(lines.flatMap((it) => it.states));
+  for (const line of lines) {
+    const forks = forksOf(graph, line).filter((it) => !lines.includes(it));
+    const spared = [...lastBackups(line, own).filter(isInGrace), ...sharedWithForks(line, forks)];
+    for (const backup of spared) states.delete(backup);
+  }
   return states;
 }
 
-/** A copied disk looks like a move, and a drill at the same addresses like a restore in place. */
-function spared(
-  own: Line,
-  replaced: readonly Line[],
-  lines: readonly Line[],
-  nowMs: number,
-): Manifest[] {
-  const presentMs = provenNowMs(own.states.map(timeMsOf), nowMs, graceMs);
-  return [own, ...replaced].flatMap((line) => {
-    const newestFirst = line.backups.toReversed();
-    const elsewhere = newestFirst.filter(
-      ({ origin }) => origin?.places !== undefined && !overlap(origin.places, line.places),
-    );
-    const byPlace = [...Map.groupBy(elsewhere, ({ origin }) => String(origin?.places)).values()];
-    const lasts = [...byPlace.slice(0, earlierPlacesMax), line === own ? [] : newestFirst]
-      .flatMap((some) => some.find(({ verified }) => verified) ?? some.slice(0, 1))
-      .filter((it) => presentMs - Math.max(timeMsOf(it), own.since) < graceMs);
-    // Once a fork shows, their common past may be the other cluster's.
-    const forks = lines.filter(
-      (it) => it !== own && !replaced.includes(it) && overlap(it.ids, line.ids),
-    );
-    // The line's first place tells a copied disk from a folder that was put back.
-    const isEvidence = (it: Manifest): boolean =>
-      forks.some(({ since }) => sequenceOf(it) < since || it === line.backups[0]);
-    return [...lasts, ...elsewhere.filter(isEvidence)];
-  });
+/** Newest first. */
+const fromEarlierPlaces = ({ backups, places }: Line): Manifest[] =>
+  backups
+    .filter(({ origin }) => origin?.places !== undefined && !overlap(origin.places, places))
+    .reverse();
+
+/**
+ * The last backup from each earlier place, and that of a replaced line. A copied disk looks like a move, and
+ * a drill at the same addresses like a restore in place, until the original stores again.
+ */
+function lastBackups(line: Line, own: Line): Manifest[] {
+  const byPlace = Map.groupBy(fromEarlierPlaces(line), ({ origin }) => String(origin?.places));
+  const groups = [...byPlace.values()].slice(0, earlierPlacesMax);
+  if (line !== own) groups.push(line.backups.toReversed());
+  return groups.flatMap((some) => some.find(({ verified }) => verified) ?? some.slice(0, 1));
 }
+
+/**
+ * Once a fork shows, the earlier backups from other places may be the other cluster's. The line's first
+ * backup stays too, because its place tells a copied disk from a folder that was put back.
+ */
+const sharedWithForks = (line: Line, forks: readonly Line[]): Manifest[] =>
+  fromEarlierPlaces(line).filter((it) =>
+    forks.some(({ since }) => sequenceOf(it) < since || it === line.backups[0]),
+  );

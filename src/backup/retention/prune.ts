@@ -11,9 +11,9 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { familyOf, forksIn } from "../catalog/family.ts";
 import { activeLock } from "../catalog/records.ts";
 import { BackupError, isOf } from "../errors.ts";
+import { evidenceOfSplits, familyOf, graphOf } from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Destination, Manifest } from "../types.ts";
@@ -89,7 +89,7 @@ export async function prune(
   try {
     const { all, labelled, unfinished, others } = await survey(destination, scope, nowMs);
     const contents = await contentsOf(destination, scope, all);
-    const states = ownStates(contents, scope, nowMs);
+    const states = ownStates(graphOf({ prefix: scope.prefix, contents }), scope, nowMs);
     const ours = labelled.filter(({ manifest }) => states.has(manifest));
     counts.untouched = others.length + labelled.length - ours.length;
     counts.kept = ours.length;
@@ -200,17 +200,16 @@ export async function survey(
   const backups = (await readCatalog(destination, scope.prefix)).filter(({ key }) =>
     parseArtifactKey(key),
   );
-  const manifests = backups.filter(hasManifest).map(({ manifest }) => manifest);
-  const family = familyOf(scope, manifests);
-  const forks = forksIn(manifests);
+  const graph = graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } });
+  const family = familyOf(graph, scope);
+  const evidence = evidenceOfSplits(graph);
   const found: Survey = { all: backups, labelled: [], unfinished: [], others: [] };
   for (const backup of backups) {
     if (hasManifest(backup)) {
       const { lineage } = backup.manifest;
       const isOwned = isOwnedBy(scope.schedule, backup.manifest);
       const isOfScope = family.has(lineage) && isOwned && !backup.isForeign;
-      // Without the backup that shows a fork, the two clusters would prune each other again.
-      if (forks.get(lineage) === backup.manifest) found.others.push({ backup, isOfScope: false });
+      if (evidence.has(backup.manifest)) found.others.push({ backup, isOfScope: false });
       else if (isOfScope && visibleDamage(backup) === undefined) found.labelled.push(backup);
       else found.others.push({ backup, isOfScope });
       continue;

@@ -1,7 +1,7 @@
 /** Decides which backups a schedule keeps. Does no I/O. */
 
 import { assert } from "../../lib/assert.ts";
-import { newestFirst } from "../catalog/family.ts";
+import { newestFirst } from "../catalog/manifests.ts";
 import type { RetentionRules } from "../options.ts";
 import type { Manifest } from "../types.ts";
 

@@ -11,16 +11,17 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { type Descent, familyOf, isFinalOrSafety, newestFirst } from "../catalog/family.ts";
+import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
+import { familyOf, graphOf } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import type { CopyOptions } from "../options.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, scopeOf, sweep } from "../retention/housekeeping.ts";
 import { ownStates } from "../retention/own.ts";
-import { intactOf, survey } from "../retention/prune.ts";
+import { intactOf, type PruneScope, survey } from "../retention/prune.ts";
 import { retain } from "../retention/retention.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
@@ -57,7 +58,11 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   // Retention would delete the others at once, and the next run would copy them again.
   const scheduled = [...intactOf(labelled), ...missing.filter((it) => !isFinalOrSafety(it))];
   const backups = [...all, ...first.all.filter(({ key }) => there.get(key)?.kind !== "manifest")];
-  const own = ownStates({ ...noContents, backups }, scope, nowMs);
+  const own = ownStates(
+    graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } }),
+    scope,
+    nowMs,
+  );
   const { dropped } = retain(
     scheduled.filter((it) => own.has(it)),
     o.retention ?? {},
@@ -106,11 +111,11 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
 }
 
 /** They belong to no schedule, so no retention deletes them in either storage. */
-function finalAndSafety(all: readonly StoredBackup[], own: Descent): WholeBackup[] {
+function finalAndSafety(all: readonly StoredBackup[], scope: PruneScope): WholeBackup[] {
   const whole = all.filter(hasManifest);
   const family = familyOf(
-    own,
-    whole.map(({ manifest }) => manifest),
+    graphOf({ prefix: scope.prefix, contents: { ...noContents, backups: all } }),
+    scope,
   );
   return whole
     .filter(({ manifest }) => isFinalOrSafety(manifest) && family.has(manifest.lineage))

@@ -1,8 +1,8 @@
 /** Notices that the nightly backups have moved to a schedule that `copy` was not given. Does no I/O. */
 
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
-import { newestFirst, sequenceOf } from "../catalog/family.ts";
-import { defaultSchedule } from "../identity/default-schedule.ts";
+import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
+import { defaultSchedule } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 
 interface LeftOut {

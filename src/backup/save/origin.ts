@@ -5,15 +5,15 @@ import type { Client } from "../../client/index.ts";
 import {
   type ArchiveContents,
   endOf,
-  headsOf,
   manifestsOf,
   newOrigin,
   noContents,
   toleranceMs,
 } from "../archive/index.ts";
-import { newestFirst } from "../catalog/family.ts";
+import { newestFirst } from "../catalog/manifests.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { hasOtherLog, probe } from "../cluster/log.ts";
+import { liveHistories } from "../graph/index.ts";
 import type { Identified } from "../identity/find.ts";
 import type { Job } from "../job.ts";
 import { storeOf } from "../look-up/target.ts";
@@ -40,7 +40,7 @@ export async function placeOf(
   const position = snapshotPosition(trailers);
   const held = position?.histories ?? [];
   const all = before?.histories ?? [];
-  const heads = headsOf(all);
+  const heads = liveHistories(all);
   const differing: string[] = [];
   for (const it of all.filter(({ clusterID }) => clusterID === member.clusterId.toString(16))) {
     const matters = position !== undefined && (held.includes(it.id) || heads.includes(it));

@@ -2,8 +2,9 @@
 
 import type { ArchiveContents } from "../archive/index.ts";
 import { ambiguityIn } from "../choice/choose.ts";
-import { type Line, linesIn } from "../choice/lines.ts";
-import { newestOf } from "../choice/sentences.ts";
+import { choiceOfLine } from "../choice/sentences.ts";
+import { graphOf, type Line, sourcesOf } from "../graph/index.ts";
+import { baseName } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
 
 export interface Outlook {
@@ -26,20 +27,22 @@ export function outlookOf(before: ArchiveContents, manifest: Manifest): Outlook 
   };
   const added = { ...objects, kind: "manifest", manifest, isForeign: false } as const;
   const contents = { ...before, backups: [...before.backups, added] };
-  const ambiguity = ambiguityIn(contents);
+  const graph = graphOf({ prefix: key.slice(0, -baseName(key).length), contents });
+  const ambiguity = ambiguityIn(graph);
   if (ambiguity !== undefined) return { warning: ambiguity };
-  const lines = linesIn(contents);
+  const { lines } = graph;
   const own = lines.find(({ backups }) => backups.includes(manifest));
   const isKept = (it: Line): boolean =>
-    it !== own && it.backups.length > 0 && !own?.replaces?.includes(it.id);
+    it !== own && it.backups.length > 0 && !(own && sourcesOf(graph, own, "replaced").includes(it));
   const other = lines.findLast(isKept);
   if (own === undefined) return {};
   const isFirst = lines.length === 1 && own.backups.length === 1;
   if (isFirst && manifest.origin?.identity?.parents) return { remark: fromAnotherName };
   if (other === undefined) return {};
-  const kept = `Retention leaves the other backups of this name until you delete them: ${newestOf(other)}.`;
-  if (own.replaces?.length) return { remark: kept };
-  if (own.parent !== undefined) return { remark: `${besideParent} ${kept}` };
+  const kept = `Retention leaves the other backups of this name until you delete them: ${choiceOfLine(graph, other)}.`;
+  if (own.record?.replaces?.length || sourcesOf(graph, own, "replaced").length > 0)
+    return { remark: kept };
+  if (own.record?.parent !== undefined) return { remark: `${besideParent} ${kept}` };
   return {
     warning:
       "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +

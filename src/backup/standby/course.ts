@@ -1,27 +1,20 @@
 /** Decides whether a standby stays with its history or moves to another. Does no I/O. */
 
+import { type ArchivedHistory, endOf } from "../archive/index.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import { described } from "../choice/resolved.ts";
 import {
-  type ArchivedHistory,
-  ancestryOf,
   areConcurrent,
-  areOneLine,
-  described,
-  endOf,
-  headsOf,
+  furthestOfEachLog,
   isLater,
-  linesOf,
-  shareBase,
-} from "../archive/index.ts";
-import { beganEmpty, sequenceOf } from "../catalog/family.ts";
-import { overlap } from "../choice/lines.ts";
-import { isRelatedWithoutId } from "../older/related.ts";
-import type { DataIdentity, Manifest } from "../types.ts";
+  isSameLog,
+  type LoadedLog,
+  liveHistories,
+  sharesPast,
+} from "../graph/index.ts";
 
 /** What a standby has, or had before it found that wrong. */
-export interface FollowedLog {
-  readonly history: string;
-  /** Of the base that it has loaded. */
-  readonly manifest: Manifest;
+export interface FollowedLog extends LoadedLog {
   /** The value of `--history` that it has obeyed. */
   readonly told?: string | undefined;
   /** The ID under which it claims a handover. */
@@ -49,53 +42,26 @@ export function courseOf(
       ? isLater(it, own) || areConcurrent(it, own)
       : sequenceOf(it) > sequenceOf(followed.manifest),
   );
-  const related = newer.filter((it) => isRelated(it, followed, histories));
+  const related = newer.filter((it) => sharesPast(it, followed, histories));
   const strangers = newer.filter((it) => !related.includes(it));
-  const heads = headsOf(histories.filter((it) => it === own || related.includes(it)));
-  const others = linesOf(heads.filter((it) => it !== own));
+  const heads = liveHistories(histories.filter((it) => it === own || related.includes(it)));
+  const others = furthestOfEachLog(heads.filter((it) => it !== own));
   const isEnded =
     own === undefined ||
     (own.stretches.length > 0
       ? !heads.includes(own)
       : !others.some((it) => areConcurrent(it, own)));
-  const ofOwnLine = own && others.find((it) => areOneLine(it, own));
+  const ofOwnLog = own && others.find((it) => isSameLog(it, own));
   const [head] = isEnded && others.length === 1 ? others : [];
-  const rivals = others.filter((it) => it !== ofOwnLine && it !== head);
-  if (own && ofOwnLine && (isEnded || (isOverdue && isAhead(ofOwnLine, own))))
-    return { next: ofOwnLine, rivals, strangers };
+  const rivals = others.filter((it) => it !== ofOwnLog && it !== head);
+  if (own && ofOwnLog && (isEnded || (isOverdue && isAhead(ofOwnLog, own))))
+    return { next: ofOwnLog, rivals, strangers };
   // An idle source may seem ended until its next segment is due.
   return { next: isOverdue ? head : undefined, rivals, strangers };
 }
 
 const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   (endOf(a).last - endOf(b).last || endOf(a).endMs - endOf(b).endMs) > 0;
-
-function isRelated(
-  history: ArchivedHistory,
-  followed: FollowedLog,
-  all: readonly ArchivedHistory[],
-): boolean {
-  const { manifest } = followed;
-  const own = all.find(({ id }) => id === followed.history);
-  const [theirs, ours] = [history.origin?.identity, manifest.origin?.identity];
-  if (theirs && ours) {
-    const idsOf = ({ id, parents = [] }: DataIdentity): string[] => [id, ...parents];
-    if (overlap(idsOf(theirs), idsOf(ours))) return true;
-    if (beganEmpty(history)) return false;
-  }
-  if (history.record === undefined && history.origin === undefined) {
-    // The record is lost, and the first base names no parents. Without other proof, it is a stranger.
-    const origin = history.bases.find((it) => it.manifest.origin)?.manifest.origin;
-    if (own && shareBase(history, own)) return true;
-    return origin !== undefined && isRelated({ ...history, origin }, followed, all);
-  }
-  return isRelatedWithoutId(
-    history,
-    manifest,
-    own ? ancestryOf(own, all) : [followed.history],
-    all,
-  );
-}
 
 /** Why the standby does not follow the other histories. Undefined if there are none. */
 export function noticeOf({ rivals, strangers }: Course, own: string): string | undefined {

@@ -6,13 +6,13 @@ import {
   type ArchivedHistory,
   checkFit,
   readBatches,
-  resolveTarget,
   timeOfMark,
 } from "../archive/index.ts";
-import { sequenceOf } from "../catalog/family.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import { resolvePoint } from "../choice/targets.ts";
 import { BackupError, isOf, WrongContent } from "../errors.ts";
+import { withFamily } from "../graph/index.ts";
 import type { Job } from "../job.ts";
-import { reported } from "../look-up/target.ts";
 import {
   asArchiveError,
   compareWith,
@@ -135,7 +135,7 @@ export class Follower {
     const stretch = history.stretches.at(-1);
     if (stretch === undefined) return false;
     const end = { history: history.id, targetIndex: stretch.run.last };
-    const { bases = [] } = resolveTarget(view.catalog, end).resolved ?? {};
+    const { bases } = resolvePoint(view.catalog, end).resolved;
     let problem: BackupError | undefined;
     for (const base of bases.filter(({ index }) => index > after)) {
       const known = this.#unusable.get(base.manifest.key);
@@ -145,7 +145,7 @@ export class Follower {
         const isProven = await checkFit(view.store, history, base);
         const note = {
           history: history.id,
-          manifest: reported(base.manifest, view.catalog),
+          manifest: withFamily(view.graph, base.manifest),
           timeMs: Math.min(base.timeMs, stretch.toMs),
           comparedMs: Math.max(sequenceOf(base.manifest), this.#differedMs),
           told: history.id === this.#told ? this.#told : this.#followed?.told,

@@ -1,33 +1,13 @@
 /** Finds the writes that a promotion would leave behind, so that the status can name them beforehand. */
 
-import { type ArchiveContents, endOf, takeoverOf, takerOf } from "../archive/index.ts";
+import { endOf, takeoverOf, takerOf } from "../archive/index.ts";
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
-import { isOf } from "../errors.ts";
-import {
-  type ChildCluster,
-  childrenOf,
-  findRelatives,
-  type Relatives,
-} from "../look-up/relatives.ts";
+import { type Graph, graphOf } from "../graph/index.ts";
+import { findRelatives } from "../look-up/relatives.ts";
 import type { Course } from "./course.ts";
+import { beyondReach, successorsOf, successorText } from "./reach.ts";
 import type { HeldState } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
-
-/** The clusters of other names that have taken over from this history. `taker` has taken its handover. */
-export function successorsOf(
-  { store, catalog }: ArchiveView,
-  history: string,
-  { found }: Relatives,
-  taker?: string,
-): ChildCluster[] {
-  const own = catalog.histories.find(({ id }) => id === history);
-  return (own ? childrenOf({ ...store, contents: catalog }, own, found) : []).filter(
-    ({ isSuccessor, cluster }) => isSuccessor || cluster === taker,
-  );
-}
-
-export const successorText = ({ cluster, text }: ChildCluster): string =>
-  `${cluster} has already taken over from the source (${text}), and this standby lacks its writes. They are stored under --cluster=${cluster}.`;
 
 export type Missed = Pick<StandbyStatus, "lacks" | "successor">;
 
@@ -42,7 +22,7 @@ interface RoundEnd {
 export class MissedWrites {
   readonly #view: ArchiveView;
   /** The other names are read only as often as the catalog, whose pauses grow. */
-  #read: { readonly catalog: ArchiveContents; readonly relatives: Relatives } | undefined;
+  #withRelatives: Graph | undefined;
 
   constructor(view: ArchiveView) {
     this.#view = view;
@@ -50,22 +30,17 @@ export class MissedWrites {
 
   /** It makes no request for a calm source that is open. Rejects with BackupError. */
   async find({ held, reached, course, isCalm }: RoundEnd): Promise<Missed> {
-    const { store, catalog } = this.#view;
+    const { store, graph, catalog } = this.#view;
     const outcome = await takeoverOf(store, held.replay.state.handover);
     const taken = outcome?.folder === held.note.folder ? undefined : outcome;
     if (isCalm && taken === undefined && course.rivals.length === 0) return {};
-    if (this.#read?.catalog !== catalog)
-      this.#read = { catalog, relatives: await findRelatives(store, catalog) };
-    const successors = successorsOf(
-      this.#view,
-      reached.history,
-      this.#read.relatives,
-      taken?.standby,
-    );
+    if (this.#withRelatives?.own !== graph.own)
+      this.#withRelatives = graphOf(graph.own, (await findRelatives(store, catalog)).found);
+    const successors = successorsOf(this.#withRelatives, reached.history, taken);
     const sentences = [...successors.map(successorText), ...this.#unreached(reached, course)];
     if (taken !== undefined && successors.length === 0)
       sentences.push(`This standby lacks all writes to ${takerOf(taken)} since the handover.`);
-    const successor = successors[0]?.cluster;
+    const successor = successors[0]?.name;
     return {
       ...(sentences.length > 0 && { lacks: sentences.join(" ") }),
       ...(successor && { successor }),
@@ -80,12 +55,7 @@ export class MissedWrites {
     const logs = [...ahead, ...rivals, ...(next ? [next] : [])].map(
       (it) => `History ${it.id} is stored up to revision ${endOf(it).revision}.`,
     );
-    try {
-      this.#view.beyondReach(reached, strangers);
-      return logs;
-    } catch (error) {
-      if (!isOf(error, ["TargetUnavailable"])) throw error;
-      return [...logs, error.message];
-    }
+    const { problem } = beyondReach(this.#view.graph, this.#view.positionAt(reached), strangers);
+    return problem === undefined ? logs : [...logs, problem.message];
   }
 }

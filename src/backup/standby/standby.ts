@@ -1,9 +1,9 @@
 /** `quoin backup standby`: follows the archive until it is promoted (src/backup/archive/DESIGN.md#standby). */
 
 import { utcText } from "../../lib/text/moment.ts";
-import { isLater } from "../archive/index.ts";
 import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
+import { graphOf, isLater } from "../graph/index.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
@@ -14,9 +14,10 @@ import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { rest } from "../wake.ts";
+import { afterFailure, type Decision, decide, isLastLook, type RoundFacts } from "./decision.ts";
 import { Fitness } from "./fitness.ts";
 import { Follower } from "./follower.ts";
-import { type Missed, MissedWrites, successorsOf, successorText } from "./missed.ts";
+import { type Missed, MissedWrites } from "./missed.ts";
 import {
   type ImpatientDestination,
   impatient,
@@ -24,6 +25,7 @@ import {
   StorageSilent,
   useUp,
 } from "./promotion.ts";
+import { successorsOf, successorText } from "./reach.ts";
 import { type HeldState, Replica } from "./replica.ts";
 import { Takeover } from "./takeover.ts";
 import { ArchiveView } from "./view.ts";
@@ -168,60 +170,71 @@ class StandbyRun {
     return this.#view.growsUntilAt(this.#replica.held?.note.history ?? "");
   }
 
-  /**
-   * One look at the storage. Resolves to the notes for the report if the promotion goes ahead.
-   * `lookedAt` is taken first, so that a segment that was due by then is in the listing.
-   */
-  async #round(lookedAt: number): Promise<string[] | undefined> {
-    const [view, follower, takeover] = [this.#view, this.#follower, this.#takeover];
+  /** One round. Resolves to the notes for the report if the promotion goes ahead. */
+  async #round(lookedAt: number): Promise<readonly string[] | undefined> {
+    const decision = await this.#decide(lookedAt);
+    if (decision.kind === "Exit") throw decision.problem;
+    if ("problem" in decision) this.#problem = decision.problem.message;
+    return decision.kind === "Promote" ? decision.notes : undefined;
+  }
+
+  async #decide(lookedAt: number): Promise<Decision> {
     const { asked } = this.#file;
-    const isOverdue = (): boolean => lookedAt > this.#growsUntilAt;
-    const isLastLook = asked === "Force" || (asked === "IfSourceStopped" && isOverdue());
-    const isAmiss =
-      this.#problem !== undefined ||
-      isOverdue() ||
-      (view.histories.at(-1)?.id !== this.#replica.held?.note.history && !takeover.fitFor);
     this.#relatives = undefined;
     try {
-      await this.#job.keys.reload();
-      await view.refresh(isLastLook ? "must" : isAmiss ? "amiss" : "none");
-      await follower.catchUp(lookedAt);
-      const { held } = this.#replica;
-      if (held !== undefined) {
-        const isQuick = performance.now() - lookedAt < fitRoundMsMax;
-        await takeover.follow(held, this.#file.awaited, isQuick && this.#fitness.hasQuotaFor(held));
-      }
-      [this.#problem, this.#isStorageFailing] = [undefined, false];
-      if (takeover.won !== undefined) return [];
-      if (held === undefined || !isLastLook || this.#file.asked !== asked) return undefined;
-      if (asked !== "Force" && !isOverdue()) return undefined;
-      const alive = isOverdue() ? "" : "The archive was still growing, so the source may be alive.";
-      const { rivals, strangers } = follower.course;
-      if (rivals.length > 0) throw new BackupError("AmbiguousSource", follower.notice ?? "");
-      if (asked !== "Force") {
-        if (takeover.obstacle) throw new BackupError("AmbiguousSource", takeover.obstacle);
-        this.#relatives = await this.#findRelatives();
-        const [successor] = this.#successors(held, this.#relatives);
-        if (successor !== undefined) throw new BackupError("AmbiguousSource", successor);
-      }
-      const ignored = strangers.map(
-        ({ id }) => `History ${id} is of a cluster with other data, and was not followed.`,
-      );
-      return [alive, ...ignored, ...view.beyondReach(reachedBy(held), strangers)];
+      const facts = await this.#catchUp(lookedAt);
+      this.#problem = undefined;
+      this.#isStorageFailing = false;
+      const { graph } = this.#view;
+      const decision = decide(facts, graph);
+      if (decision.kind !== "ReadRelatives") return decision;
+      this.#relatives = await this.#findRelatives();
+      return decide(facts, graph, graphOf(graph.own, this.#relatives.found));
     } catch (error) {
       throwIfInterrupted(this.#job.signal);
       // After any other error, the replay has ended.
       if (!(error instanceof BackupError)) throw error;
-      const hasState = this.#replica.held !== undefined;
-      const isHopeless = isOf(error, ["KeyMissing", "AmbiguousSource", "NotEnoughSpace"]);
-      if (isHopeless && !hasState) throw error;
-      const { message } = error as BackupError;
-      this.#problem = message;
       this.#isStorageFailing = isOf(error, storageFailures);
-      const wasForced = asked === "Force" || (error as unknown) instanceof StorageSilent;
-      if (!hasState || !wasForced || this.#file.asked !== "Force") return undefined;
-      return [`The promotion was forced, and newer writes may be missing. The cause: ${message}`];
+      // The storage is given up only for Force, which may have come during the round.
+      const wasForced = asked === "Force" || error instanceof StorageSilent;
+      return afterFailure(error, {
+        hasState: this.#replica.held !== undefined,
+        isForced: wasForced && this.#file.asked === "Force",
+      });
     }
+  }
+
+  /**
+   * Reads the storage, replays what is new, and answers a handover. `lookedAt` was taken first, so that
+   * a segment that was due by then is in the listing.
+   */
+  async #catchUp(lookedAt: number): Promise<RoundFacts> {
+    const view = this.#view;
+    const takeover = this.#takeover;
+    const { asked } = this.#file;
+    const wasOverdue = lookedAt > this.#growsUntilAt;
+    const isLast = isLastLook(asked, wasOverdue);
+    const isAmiss =
+      this.#problem !== undefined ||
+      wasOverdue ||
+      (view.histories.at(-1)?.id !== this.#replica.held?.note.history && !takeover.fitFor);
+    await this.#job.keys.reload();
+    await view.refresh(isLast ? "must" : isAmiss ? "amiss" : "none");
+    await this.#follower.catchUp(lookedAt);
+    const { held } = this.#replica;
+    if (held !== undefined) {
+      const isQuick = performance.now() - lookedAt < fitRoundMsMax;
+      await takeover.follow(held, this.#file.awaited, isQuick && this.#fitness.hasQuotaFor(held));
+    }
+    return {
+      asked: isLast && this.#file.asked === asked ? asked : undefined,
+      isOverdue: lookedAt > this.#growsUntilAt,
+      hasWon: takeover.won !== undefined,
+      position: held && view.positionAt(reachedBy(held)),
+      course: this.#follower.course,
+      notice: this.#follower.notice,
+      obstacle: takeover.obstacle,
+    };
   }
 
   /** A promotion goes on without the other names if the storage fails. */
@@ -237,7 +250,9 @@ class StandbyRun {
 
   /** A sentence for each cluster of another name that has taken over from the source. */
   #successors({ note }: HeldState, relatives: Relatives): string[] {
-    return successorsOf(this.#view, note.history, relatives).map(successorText);
+    return successorsOf(graphOf(this.#view.graph.own, relatives.found), note.history).map(
+      successorText,
+    );
   }
 
   async #findMissed(lookedAt: number): Promise<void> {
@@ -262,9 +277,9 @@ class StandbyRun {
   }
 
   async #data(held: HeldState, notes: readonly string[]): Promise<ReplayedData> {
-    const { store, catalog } = this.#view;
+    const { store, graph } = this.#view;
     const { replay, note } = held;
-    const data = { store, catalog, replay, reached: reachedBy(held), base: note.manifest };
+    const data = { store, graph, replay, reached: reachedBy(held), base: note.manifest };
     const { won } = this.#takeover;
     if (won !== undefined)
       return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: won };

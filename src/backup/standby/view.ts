@@ -1,30 +1,24 @@
 /** What a standby knows of the archive, kept up to date with few requests. */
 
-import { utcText } from "../../lib/text/moment.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
   dueMsOf,
-  endOf,
-  headsOf,
   historyIds,
-  isLater,
-  linesOf,
   noContents,
   Promises,
   pollSegments,
   readArchive,
   type Segment,
-  standingOf,
 } from "../archive/index.ts";
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
 import { choose } from "../choice/choose.ts";
-import { labelledBy, linesIn } from "../choice/lines.ts";
-import { BackupError, isOf } from "../errors.ts";
+import { isOf } from "../errors.ts";
+import { type Graph, graphOf, isLater, liveHistories, liveLogs, select } from "../graph/index.ts";
 import { archivePrefix, hasArtifactName, parseRecordKey } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
-import type { Manifest } from "../types.ts";
+import type { StandbyPosition } from "./reach.ts";
 
 /** The longest pause between two readings of the catalog, in intervals: while something is amiss, and otherwise. */
 const roundsMax = { amiss: 32, calm: 360 };
@@ -32,9 +26,10 @@ const roundsMax = { amiss: 32, calm: 360 };
 export class ArchiveView {
   readonly store: ArchiveStore;
   readonly #choice: BackupChoice;
-  /** The followed lineage. Only backups of its family can have writes that the standby lacks. */
+  /** The followed lineage. */
   lineage: string | undefined;
-  catalog: ArchiveContents = noContents;
+  /** As of the last reading of the catalog. */
+  graph: Graph;
   /** Those of the chosen schedule and lineage, in the order in which they began. */
   histories: readonly ArchivedHistory[] = [];
   readonly #promises = new Promises();
@@ -47,14 +42,17 @@ export class ArchiveView {
     this.store = store;
     this.#choice = choice;
     this.lineage = choice.lineage;
+    this.graph = graphOf({ prefix: store.prefix, contents: noContents });
   }
 
-  #chosenHistories(): readonly ArchivedHistory[] {
-    const { schedule, lineage } = this.#choice;
-    const own = this.catalog.histories.filter((it) => (schedule ?? it.schedule) === it.schedule);
-    if (lineage === undefined) return own;
-    const lines = labelledBy({ lineage }, linesIn(this.catalog));
-    return own.filter((it) => lines.some(({ histories }) => histories.includes(it)));
+  get catalog(): ArchiveContents {
+    return this.graph.own.contents;
+  }
+
+  #take(contents: ArchiveContents): void {
+    this.graph = graphOf({ prefix: this.store.prefix, contents });
+    const { states } = select(this.graph, this.#choice);
+    this.histories = contents.histories.filter((it) => states.has(it));
   }
 
   /** Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
@@ -69,8 +67,7 @@ export class ArchiveView {
     const gistOf = ({ backups, histories }: ArchiveContents): string =>
       `${backups.at(-1)?.key} ${histories.at(-1)?.id}`;
     const known = gistOf(this.catalog);
-    this.catalog = await readArchive(this.store);
-    this.histories = this.#chosenHistories();
+    this.#take(await readArchive(this.store));
     const isNews = need === "none" || known !== gistOf(this.catalog);
     const toWait = isNews ? 1 : Math.min(roundsMax.amiss, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };
@@ -116,7 +113,7 @@ export class ArchiveView {
   /** The followed history, and those of the family that may be growing. */
   #watched(id: string): ArchivedHistory[] {
     const { histories } = this;
-    const heads = headsOf(histories);
+    const heads = liveHistories(histories);
     const isLive = (it: ArchivedHistory): boolean => heads.every((head) => isLater(it, head));
     return histories.filter((it) => it.id === id || heads.includes(it) || isLive(it));
   }
@@ -152,62 +149,16 @@ export class ArchiveView {
   newest(): ArchivedHistory | undefined {
     let among = this.histories;
     try {
-      ({ among } = choose(this.catalog, {}, this.#choice));
+      ({ among } = choose(this.graph, {}, this.#choice));
     } catch (error) {
       // The state before a hole is better than none.
       if (!isOf(error, ["TargetUnavailable"])) throw error;
     }
-    return linesOf(headsOf(among)).at(-1);
+    return liveLogs(among).at(-1);
   }
 
-  /** Sentences about newer writes that no replay reaches. Throws BackupError if a promotion needs Force. */
-  beyondReach(
-    { history, index, revision, time }: ReachedPoint,
-    strangers: readonly ArchivedHistory[] = [],
-  ): readonly string[] {
-    const { lineage = "", catalog } = this;
-    const histories = this.histories.filter((it) => !strangers.includes(it));
-    const own = histories.find(({ id }) => id === history);
-    if (own === undefined) return [];
-    const manifests = labelledBy({ lineage }, linesIn(catalog)).flatMap(({ backups }) => backups);
-    const isOfStranger = ({ archive }: Manifest): boolean =>
-      strangers.some(({ id }) => archive?.histories.includes(id));
-    // A lower revision is newer only after a restore.
-    const hasNews = (it: Manifest): boolean =>
-      it.possiblyStale || it.archive?.histories.includes(history)
-        ? it.revision > revision
-        : it.revision !== revision;
-    const later = manifests
-      .filter((it) => !isOfStranger(it) && hasNews(it))
-      .findLast((it) => standingOf(it, own, histories) === "Later");
-    if (later !== undefined) {
-      throw new BackupError(
-        "TargetUnavailable",
-        `The source ran on after its archive ended: the backup ${later.key} has revision ${later.revision}. ` +
-          "To get those writes, restore that backup instead.",
-      );
-    }
-    try {
-      const backups = catalog.backups.filter(
-        (it) => it.kind !== "manifest" || !isOfStranger(it.manifest),
-      );
-      return choose({ ...catalog, histories, backups }, {}, { ...this.#choice, lineage }).warnings;
-    } catch (error) {
-      // The standby's course deals with other histories, and a rival's backup takes nothing from its source.
-      if (isOf(error, ["AmbiguousSource"]))
-        return ["Another cluster of the source's name was alive too."];
-      if (!isOf(error, ["TargetUnavailable"])) throw error;
-      // The standby may have replayed the log that is now missing.
-      const unreached = histories.filter((it) =>
-        it === own ? endOf(it).last > index : isLater(it, own),
-      );
-      const endMs = Math.max(0, ...unreached.map((it) => endOf(it).endMs));
-      if (endMs === 0) return [];
-      throw new BackupError(
-        "TargetUnavailable",
-        `The archive has log up to ${utcText(endMs)}, but a base or a segment before it is missing or damaged. ` +
-          `The standby has the state of ${time}.`,
-      );
-    }
+  positionAt(reached: ReachedPoint): StandbyPosition {
+    const { lineage = "", histories } = this;
+    return { reached, lineage, schedule: this.#choice.schedule, histories };
   }
 }

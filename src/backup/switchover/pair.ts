@@ -3,17 +3,23 @@
 import {
   type ArchivePlace,
   claimHandover,
-  endOf,
   nextTurn,
   openHandovers,
   Promises,
   pairTakeovers,
   readArchive,
 } from "../archive/index.ts";
-import { hasManifest } from "../catalog/catalog.ts";
-import { sequenceOf } from "../catalog/family.ts";
-import { isVerified } from "../choice/choose.ts";
 import { BackupError } from "../errors.ts";
+import {
+  graphOf,
+  holdersAmong,
+  isSoleHolder,
+  lastClusterOf,
+  newestAmong,
+  openClusterOf,
+  type StoredSide,
+  sideOf,
+} from "../graph/index.ts";
 import { backOff } from "../interruption.ts";
 import type { Job } from "../job.ts";
 import { runNewest } from "../look-up/newest.ts";
@@ -21,13 +27,6 @@ import { storeOf } from "../look-up/target.ts";
 import type { NamespacedName, PairQuestion } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
-import {
-  holdersAmong,
-  lastClusterOf,
-  newestAmong,
-  openClusterOf,
-  type StoredSide,
-} from "./turns.ts";
 
 /** How long the other side may take to start its first member and its archiver. */
 const patienceMs = 120_000;
@@ -82,25 +81,13 @@ async function readSide(
 ): Promise<Side> {
   const place = storeOf({ cluster }, job);
   const catalog = await readArchive(place);
-  const histories = catalog.histories.map((it) => ({
-    clusterID: it.clusterID,
-    sequence: sequenceOf(it),
-    revision: endOf(it).revision,
-    history: it.id,
-    isRestorable: it.stretches.length > 0,
-  }));
-  const backups = catalog.backups.filter(hasManifest).map((it) => ({
-    clusterID: it.manifest.cluster.clusterID,
-    sequence: sequenceOf(it.manifest),
-    revision: it.manifest.revision,
-    isRestorable: isVerified(it),
-  }));
   const baseless = catalog.histories.slice(-1).filter(({ stretches }) => stretches.length === 0);
   for (const history of baseless) promises.note(history);
+  const takeovers = await pairTakeovers(place, nameOf(other));
   return {
-    ...{ cluster, place, name: nameOf(cluster) },
-    stored: [...histories, ...backups],
-    takeovers: await pairTakeovers(place, nameOf(other)),
+    ...sideOf(graphOf({ prefix: place.prefix, contents: catalog, takeovers })),
+    cluster,
+    place,
     aliveUntilAt: promises.untilAt(baseless),
   };
 }
@@ -112,7 +99,7 @@ function canFollow(sides: Sides): boolean {
   const hasLog = stored.some(
     (it) => it.clusterID === newest?.clusterID && it.history !== undefined && it.isRestorable,
   );
-  return String(holdersAmong(sides)) === name && hasLog && newest?.end === undefined;
+  return isSoleHolder(sides, name) && hasLog && newest?.end === undefined;
 }
 
 /** Stores the user's choice, unless the storage needs none. Later look-ups then need no consent. */

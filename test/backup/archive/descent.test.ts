@@ -4,20 +4,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type ArchiveStore,
-  completeMsOf,
   endOf,
   type HistoryRecord,
   newOrigin,
-  parentIdOf,
   readArchive,
-  resolveTarget,
-  timeLineOf,
   writeSegment,
 } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
+import { completeMsOf, timeLineOf } from "../../../src/backup/choice/time-line.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
+import { lineageRef, pastOf } from "../../../src/backup/graph/index.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
-import { pastOf } from "../../../src/backup/older/strays.ts";
 import { provenNowMs } from "../../../src/backup/retention/age.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { courseOf } from "../../../src/backup/standby/course.ts";
@@ -25,7 +22,7 @@ import type { SeenEnd } from "../../../src/backup/types.ts";
 import { quoinpb } from "../../../src/proto/index.ts";
 import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
-import { dayMs, hourMs, iso, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
+import { chosenIn, dayMs, hourMs, iso, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";
 
 const cluster = { namespace: "shop", name: "orders" };
 
@@ -104,10 +101,7 @@ test("a segment that a stopping archiver stores late gives a warning, and no ref
   await first.write(35);
   await restored.write(50);
   assert.equal(await reach(shop), 50);
-  assert.match(
-    resolveTarget(await readArchive(shop)).warnings.join(),
-    /revision 35, were stored late/,
-  );
+  assert.match((await chosenIn(shop)).warnings.join(), /revision 35, were stored late/);
 });
 
 test("a base with another entry at its index is passed over", async () => {
@@ -274,7 +268,7 @@ test("a source that only ran idle after a planned move has a successor", async (
 test("a clone whose first backups have expired is no successor of a source that went on", async () => {
   const memory = new MemoryDestination();
   store(memory, madeManifest(startMs + 30 * dayMs));
-  const origin = { sequence: 1, parents: [parentIdOf(prefix, lineage)], firstMs: startMs };
+  const origin = { sequence: 1, parents: [lineageRef(prefix, lineage)], firstMs: startMs };
   const clone = madeManifest(startMs + 30 * dayMs + hourMs, { lineage: "clone", origin });
   store(memory, { ...clone, key: clone.key.replace(prefix, "staging/orders/") });
   assert.equal((await runNewest({ cluster }, jobOn(memory))).manifest?.lineage, lineage);

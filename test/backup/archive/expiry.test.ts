@@ -2,13 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  mergeSegments,
-  readArchive,
-  timeLineOf,
-  writeProof,
-} from "../../../src/backup/archive/index.ts";
+import { mergeSegments, readArchive, writeProof } from "../../../src/backup/archive/index.ts";
 import { baseReason, sinceBase } from "../../../src/backup/archiver/base.ts";
+import { timeLineOf } from "../../../src/backup/choice/time-line.ts";
 import { listStorage } from "../../../src/backup/look-up/list.ts";
 import { formatListing } from "../../../src/backup/look-up/list-result.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";

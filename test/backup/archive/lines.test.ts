@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { endOf, newOrigin, readArchive } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
-import { linesIn } from "../../../src/backup/choice/lines.ts";
-import { continuedLine } from "../../../src/backup/identity/line.ts";
+import { continuedLine } from "../../../src/backup/identity/continued.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { readGraph } from "../../../src/backup/look-up/target.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import type { BackupOrigin, Manifest } from "../../../src/backup/types.ts";
 import { jobOn, lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
@@ -122,7 +122,7 @@ test("a backup whose Job could not list does not join a later fork", async () =>
   await save(original, 0);
   saveUnlisted(original, 30, 30);
   const { key } = await save(fork, 40, 20);
-  const sizes = linesIn(await readArchive(shop)).map(({ backups }) => backups.length);
+  const sizes = (await readGraph(shop)).lines.map(({ backups }) => backups.length);
   assert.deepEqual([sizes, await newest()], [[2, 1], key]);
 });
 
@@ -143,7 +143,7 @@ test("a folder that is put back a second time returns to the first line only wit
   const { shop, save } = storage();
   await save(original, 30);
   await save(fork, 40, 20);
-  const lines = linesIn(await readArchive(shop));
+  const { lines } = await readGraph(shop);
   const own = {
     ...original,
     prefix,

@@ -8,15 +8,15 @@ import {
   type HistoryEnd,
   type HistoryRecord,
   newHistoryId,
-  readArchive,
   readBatches,
   type Segment,
   startOfHistory,
   writeSegment,
 } from "../../../src/backup/archive/index.ts";
 import type { ArchiveTarget } from "../../../src/backup/archive-types.ts";
-import { choose } from "../../../src/backup/choice/choose.ts";
+import { type ChosenState, choose } from "../../../src/backup/choice/choose.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
+import { readGraph } from "../../../src/backup/look-up/target.ts";
 import type { Destination, Lock, Manifest } from "../../../src/backup/types.ts";
 import { entryChecksum, packEntries, quoinpb, unpackEntries } from "../../../src/proto/index.ts";
 import { lineage, madeManifest, prefix, schedule } from "../made-manifest.ts";
@@ -137,9 +137,12 @@ export class MadeArchiver {
   }
 }
 
+export const chosenIn = async (store: ArchiveStore, target?: ArchiveTarget): Promise<ChosenState> =>
+  choose(await readGraph(store), target);
+
 /** Reads what a restore would replay, checks every entry, and returns the index that it reaches. */
 export async function reach(store: ArchiveStore, target: ArchiveTarget = {}): Promise<number> {
-  const found = choose(await readArchive(store), target).resolved;
+  const found = (await chosenIn(store, target)).resolved;
   assert.ok(found, "the archive has the newest state");
   const { history, base, throughIndex, point } = found;
   let { index } = base;

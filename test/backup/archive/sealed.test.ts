@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { expiredKeys } from "../../../src/backup/archive/expiry.ts";
 import {
   mergeSegments,
   readArchive,
@@ -12,6 +11,7 @@ import {
 } from "../../../src/backup/archive/index.ts";
 import { Sealing } from "../../../src/backup/archiver/sealing.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
+import { expiredKeys } from "../../../src/backup/retention/expiry.ts";
 import { prefix } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
 import { hourMs, MadeArchiver, reach, startMs, storeOn } from "./made-log.ts";

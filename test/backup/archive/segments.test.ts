@@ -12,11 +12,20 @@ import {
   readArchive,
   readBatches,
 } from "../../../src/backup/archive/index.ts";
-import { choose } from "../../../src/backup/choice/choose.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { madeManifest, prefix, store as storeBackup } from "../made-manifest.ts";
 import { Killed, MemoryDestination } from "../memory-destination.ts";
-import { dayMs, hourMs, iso, MadeArchiver, reach, seeded, startMs, storeOn } from "./made-log.ts";
+import {
+  chosenIn,
+  dayMs,
+  hourMs,
+  iso,
+  MadeArchiver,
+  reach,
+  seeded,
+  startMs,
+  storeOn,
+} from "./made-log.ts";
 
 async function begun(keys?: Keyring) {
   const memory = new MemoryDestination();
@@ -208,7 +217,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 5, 10_000);
   await next.base(5);
   await next.write(6);
-  const setback = async () => choose(await readArchive(store)).warnings[0];
+  const setback = async () => (await chosenIn(store)).warnings[0];
   const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
   assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
   await next.write(31);
@@ -220,7 +229,7 @@ test("histories: a revision in two is ambiguous, one without a base has no stret
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);
   await next.write(40);
-  assert.match(choose(await readArchive(store)).warnings[0] ?? "", /but no base/);
+  assert.match((await chosenIn(store)).warnings[0] ?? "", /but no base/);
   await next.base(20);
   await assert.rejects(reach(store, { targetRevision: 25 }), {
     code: "AmbiguousSource",
@@ -229,9 +238,9 @@ test("histories: a revision in two is ambiguous, one without a base has no stret
   assert.equal(await reach(store, { targetRevision: 25, history: next.history.id }), 25);
   const damaged = await next.base(35);
   memory.objects.delete(damaged.key);
-  assert.equal(choose(await readArchive(store)).resolved?.base.index, 20);
+  assert.equal((await chosenIn(store)).resolved?.base.index, 20);
   storeBackup(memory, madeManifest(startMs + hourMs));
-  assert.equal(choose(await readArchive(store)).resolved, undefined);
+  assert.equal((await chosenIn(store)).resolved, undefined);
   storeBackup(memory, madeManifest(startMs + 2 * hourMs, { lineage: "stranger" }));
   await assert.rejects(reach(store), { code: "AmbiguousSource", message: /--lineage/ });
 });

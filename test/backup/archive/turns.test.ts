@@ -3,11 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HandoverNote } from "../../../src/backup/archive/index.ts";
-import {
-  holdersAmong,
-  newestAmong,
-  type StoredSide,
-} from "../../../src/backup/switchover/turns.ts";
+import { holdersAmong, newestAmong, type StoredSide } from "../../../src/backup/graph/turns.ts";
 
 /**
  * A story has one word for each stored object, in their order. `a1` is the first cluster of side `a`.

@@ -1,14 +1,14 @@
 /** The storage of a pair, and the look-up that reads it. The product's own code decides whose turn it is. */
 
 import type { HandoverNote } from "../../../src/backup/archive/index.ts";
-import type { JobReport } from "../../../src/backup/index.ts";
 import {
   holdersAmong,
   lastClusterOf,
   newestAmong,
   type StoredByCluster,
   type StoredSide,
-} from "../../../src/backup/switchover/turns.ts";
+} from "../../../src/backup/graph/turns.ts";
+import type { JobReport } from "../../../src/backup/index.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
 import { failure, success } from "../backup-records.ts";
 

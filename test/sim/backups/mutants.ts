@@ -1,4 +1,4 @@
-// Known bugs that the backup simulator must find. Each breaks one rule of src/backup/archive/DESIGN.md or src/backup/choice/DESIGN.md.
+// Known bugs that the backup simulator must find. Each breaks one rule of src/backup/archive/DESIGN.md or src/backup/graph/DESIGN.md.
 
 export interface BackupMutant {
   readonly name: string;
@@ -26,7 +26,7 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "ended-history-never-grows",
     breaks: "a history that has grown is alive",
-    file: "backup/archive/descent.ts",
+    file: "backup/graph/logs.ts",
     find: 'if (added.length === 0) return "None";',
     put: 'if (added.length >= 0) return "None";',
     diesOf: /is its rival| too$/,
@@ -44,9 +44,9 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "successor-is-ignored",
     breaks: "descent crosses names",
-    file: "backup/look-up/target.ts",
-    find: "if (newest !== undefined && successors.length > 0) {",
-    put: "if (newest !== undefined && successors.length < 0) {",
+    file: "backup/choice/other-names.ts",
+    find: "if (successors.length > 0) {",
+    put: "if (successors.length < 0) {",
     diesOf: /has taken over/,
     seed: "promotions/57",
   },
@@ -54,7 +54,7 @@ export const backupMutants: readonly BackupMutant[] = [
     name: "standby-follows-anybody",
     breaks: "a standby keeps to its source",
     file: "backup/standby/course.ts",
-    find: "const related = newer.filter((it) => isRelated(it, followed, histories));",
+    find: "const related = newer.filter((it) => sharesPast(it, followed, histories));",
     put: "const related = newer;",
     diesOf: /keeps to its source/,
     seed: "14",
@@ -152,7 +152,7 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "one-id-never-forks",
     breaks: "a folder that was put back begins a line",
-    file: "backup/identity/line.ts",
+    file: "backup/identity/continued.ts",
     find: '(evidence === "None" && isKnown)',
     put: "isKnown",
     diesOf: /keeps to its line/,
@@ -162,7 +162,7 @@ export const backupMutants: readonly BackupMutant[] = [
     name: "unlisted-line-has-no-parent",
     breaks: "the first Job that can list records the parent",
     file: "backup/identity/find.ts",
-    find: "await begunUnlisted(own, all, asked);",
+    find: "await begunUnlisted(own, whole.lines, asked);",
     put: "undefined;",
     diesOf: /AmbiguousSource/,
     seed: "plain/outages/restores/strangers/858.23",
@@ -171,7 +171,7 @@ export const backupMutants: readonly BackupMutant[] = [
     name: "last-head-wins",
     breaks: "several heads are a refusal",
     file: "backup/choice/choose.ts",
-    find: "if (heads.length > 1) throw severalHeads(heads, verified);",
+    find: "if (heads.length > 1) throw severalHeads(graph, heads);",
     put: "heads.reverse();",
     diesOf: /is its rival/,
     seed: "defaults/plain/wipes/1.2",
@@ -215,7 +215,7 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "source-comes-back",
     breaks: "a side of a pair that has handed over does not serve",
-    file: "backup/switchover/turns.ts",
+    file: "backup/graph/turns.ts",
     find: "revision <= (note.revision ?? 0)",
     put: "revision < (note.revision ?? 0)",
     diesOf: /one side writes/,

@@ -2,11 +2,11 @@
 
 import { randomBytes } from "node:crypto";
 import type { Replay } from "../../../server/index.ts";
-import { type ArchiveContents, promotionMark, type ResolvedTarget } from "../../archive/index.ts";
 import type { HandoverResult, ReachedPoint } from "../../archive-types.ts";
+import type { ResolvedTarget } from "../../choice/resolved.ts";
+import { type Graph, pastOf, promotionRef, withFamily } from "../../graph/index.ts";
 import { type Job, uriOf } from "../../job.ts";
-import { type FoundTarget, reported } from "../../look-up/target.ts";
-import { pastOf } from "../../older/strays.ts";
+import type { FoundTarget } from "../../look-up/target.ts";
 import type { RestoreJobOptions } from "../../options.ts";
 import { warningField } from "../../report.ts";
 import type { JobReport, Manifest } from "../../types.ts";
@@ -64,7 +64,7 @@ export async function restoreFromArchive(
 
 export interface ReplayedData extends KnownRevisions {
   readonly replay: Replay;
-  readonly catalog: ArchiveContents;
+  readonly graph: Graph;
   readonly base: Manifest;
   readonly reached: ReachedPoint;
   /** Sentences for the report's message and its warning. */
@@ -82,11 +82,11 @@ export async function finishMember(
   job: Job,
   machine: RestoreMachine,
 ): Promise<JobReport> {
-  const { replay, catalog, base, reached, notes, promotion } = data;
+  const { replay, graph, base, reached, notes, promotion } = data;
   const { dataDir, name, initialCluster, token, peerUrls } = o;
-  const manifest = reported(base, catalog);
+  const manifest = withFamily(graph, base);
   const { history } = reached;
-  const marks = promotion === undefined ? [] : [promotionMark(history, reached.revision)];
+  const marks = promotion === undefined ? [] : [promotionRef(reached)];
   const start = { revision: reached.revision, past: [history, ...marks, ...pastOf(base)] };
   const handover = typeof promotion === "object" && { handover: promotion };
   const asked = handover ? { ...o, revisionBump: 0 } : o;

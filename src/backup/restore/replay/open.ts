@@ -10,12 +10,12 @@ import {
   cutAtTime,
   endOf,
   lastSureIndex,
-  type ResolvedTarget,
   readBatches,
   type TimeCut,
   timeOfMark,
 } from "../../archive/index.ts";
 import type { ReachedPoint } from "../../archive-types.ts";
+import type { ResolvedTarget } from "../../choice/resolved.ts";
 import { BackupError, isDamage, isOf, WrongContent } from "../../errors.ts";
 import { type Job, uriOf } from "../../job.ts";
 import type { Manifest } from "../../types.ts";

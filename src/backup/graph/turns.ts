@@ -1,6 +1,10 @@
-/** Decides which side of a pair may serve (src/backup/archive/DESIGN.md#pairs). Does no I/O, and reads no clock. */
+/** Decides which side of a pair may serve (../archive/DESIGN.md#pairs). Does no I/O, and reads no clock. */
 
 import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import { clusterIdOf, isBackup, revisionOf } from "./states.ts";
+import { nameOf } from "./successors.ts";
+import type { Graph } from "./types.ts";
 
 /** A history or a backup. */
 export interface StoredByCluster {
@@ -25,6 +29,21 @@ export interface LastCluster {
   readonly revision: number;
   /** The takeover after which it has stored no write. */
   readonly end: HandoverNote | undefined;
+}
+
+/** Outcomes name a cluster by its cluster ID or by a history, so the turns need no more of its line. */
+export function sideOf({ own, lines, verified }: Graph): StoredSide {
+  const stored = lines.flatMap(({ states }) =>
+    states.map((state) => ({
+      clusterID: clusterIdOf(state),
+      sequence: sequenceOf(state),
+      revision: revisionOf(state),
+      ...(isBackup(state)
+        ? { isRestorable: verified.has(state) }
+        : { isRestorable: state.stretches.length > 0, history: state.id }),
+    })),
+  );
+  return { name: nameOf(own), stored, takeovers: own.takeovers ?? [] };
 }
 
 /** An outcome of an older release has no turn. It may be the later one if its revision is higher. */
@@ -82,6 +101,12 @@ export function holdersAmong(sides: readonly StoredSide[]): string[] {
   const names = sides.map(({ name }) => name);
   const hasStranger = takers.some((it) => !names.includes(it));
   return names.filter((it) => hasStranger || open.includes(it) || takers.includes(it));
+}
+
+/** Whether exactly one side may serve, and it is this one. */
+export function isSoleHolder(sides: readonly StoredSide[], name: string): boolean {
+  const holders = holdersAmong(sides);
+  return holders.length === 1 && holders[0] === name;
 }
 
 /** The cluster with the newest data that can be restored, and that nobody has given up. */

@@ -1,15 +1,16 @@
 /** Sums up a catalog as the times that can be restored, and those that cannot. Does no I/O. */
 
-import type { Gap, ProvenRange, TimeRange } from "../archive-types.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStretch,
   isOpen,
   stretchesOf,
-} from "./contents.ts";
-import { ancestryOf, endOf, headsOf, linesOf } from "./descent.ts";
-import { joinProofs } from "./proofs.ts";
+} from "../archive/index.ts";
+import { endOf } from "../archive/origin.ts";
+import { joinProofs } from "../archive/proofs.ts";
+import type { Gap, ProvenRange, TimeRange } from "../archive-types.ts";
+import { ancestryOf, liveLogs } from "../graph/index.ts";
 
 export interface ListedStretch extends TimeRange {
   readonly history: string;
@@ -51,7 +52,7 @@ export function timeLineOf(catalog: Pick<ArchiveContents, "histories">): TimeLin
   const byStart = stretchesOf(catalog)
     .filter(isOpen)
     .sort((a, b) => a.fromMs - b.fromMs);
-  const head = linesOf(headsOf(histories)).at(-1);
+  const head = liveLogs(histories).at(-1);
   const [first, last] = [byStart[0], head?.stretches.findLast(isOpen) ?? byStart.at(-1)];
   const proofs = histories.flatMap((it) => it.proofs).sort((a, b) => a.timeMs - b.timeMs);
   const proofProblem = proofs.at(-1)?.problem;

@@ -1,13 +1,14 @@
 /** Tells a standby whether a history has its source's data, where no ID can tell. Does no I/O. */
 
-import { type ArchivedHistory, ancestryOf, backupParentOf } from "../archive/index.ts";
-import type { Manifest } from "../types.ts";
-import { pastOf, provingIn } from "./strays.ts";
+import type { ArchivedHistory } from "../../archive/index.ts";
+import type { Manifest } from "../../types.ts";
+import { ancestryOf } from "../logs.ts";
+import { lineageRefOf, pastOf, provingIn } from "../parents.ts";
 
-/** `manifest` is of the standby's base. `followed` has the followed history and its parents. */
-export function isRelatedWithoutId(
+/** `base` is the standby's. `followed` has the followed history and its parents. */
+export function sharesPastWithoutId(
   history: ArchivedHistory,
-  manifest: Manifest,
+  base: Manifest,
   followed: readonly string[],
   all: readonly ArchivedHistory[],
 ): boolean {
@@ -20,7 +21,7 @@ export function isRelatedWithoutId(
     return first.manifest.revision > first.index + 1;
   }
   // A backup that names only its lineage may be from before the archive began.
-  if (provingIn(parents).at(-1) === backupParentOf(manifest)) return true;
-  const known = provingIn([...followed, ...pastOf(manifest)]);
+  if (provingIn(parents).at(-1) === lineageRefOf(base)) return true;
+  const known = provingIn([...followed, ...pastOf(base)]);
   return provingIn(ancestryOf(history, all)).some((id) => known.includes(id));
 }

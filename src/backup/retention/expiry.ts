@@ -1,12 +1,18 @@
 /** Decides which bases and which log a schedule's archive keeps. Does no I/O. */
 
+import type {
+  ArchiveBase,
+  ArchiveContents,
+  ArchivedHistory,
+  ArchiveStretch,
+} from "../archive/contents.ts";
+import { isLocked } from "../archive/merge.ts";
+import { historyKey, rejectionKey } from "../archive/names.ts";
+import { endOf } from "../archive/origin.ts";
+import { rejectedName } from "../archive/rejections.ts";
+import { activeSealed } from "../archive/sealed.ts";
+import { isLater, liveHistories } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
-import type { ArchiveBase, ArchiveContents, ArchivedHistory, ArchiveStretch } from "./contents.ts";
-import { endOf, headsOf, isLater } from "./descent.ts";
-import { isLocked } from "./merge.ts";
-import { historyKey, rejectionKey } from "./names.ts";
-import { rejectedName } from "./rejections.ts";
-import { activeSealed } from "./sealed.ts";
 
 export interface ExpiryRules {
   /** Ages count from this time. It may lag behind the clock. */
@@ -48,7 +54,7 @@ function firstOfEach(bases: readonly ArchiveBase[], periodMs: number): ArchiveBa
 /** Corrects a time of a history whose clock was ahead: it had ended when the one that replaced it began. */
 function datedBy(history: ArchivedHistory, { histories }: ArchiveContents, nowMs: number) {
   const next = histories.find((it) => isLater(it, history) && it.stretches.length > 0);
-  const isEnded = next !== undefined && !headsOf(histories).includes(history);
+  const isEnded = next !== undefined && !liveHistories(histories).includes(history);
   return (ms: number): number =>
     isEnded && ms > nowMs + graceMs ? Math.min(ms, Date.parse(next.beginTime)) : ms;
 }
@@ -58,7 +64,7 @@ function wantedStretches(
   catalog: ArchiveContents,
   { nowMs, windowMs }: ExpiryRules,
 ): ArchiveStretch[] {
-  const ends = headsOf(catalog.histories).flatMap(({ stretches }) => stretches.slice(-1));
+  const ends = liveHistories(catalog.histories).flatMap(({ stretches }) => stretches.slice(-1));
   // Of two live clusters, the one that has been silent for a whole window expires.
   const newest = ends.sort((a, b) => a.toMs - b.toMs).at(-1);
   return catalog.histories.flatMap((history) => {

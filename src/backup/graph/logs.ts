@@ -1,75 +1,23 @@
-/** Tells which of a cluster's histories and backups came later, and which are alive. Does no I/O. */
+/** Compares archived logs with each other, and with backups (DESIGN.md#logs). Does no I/O. */
 
-import { sequenceOf } from "../catalog/family.ts";
-import { clusterPrefix, shortHash } from "../object-keys.ts";
-import type { BackupOrigin, Manifest, SeenEnd } from "../types.ts";
-import { type ArchiveContents, type ArchivedHistory, manifestsOf } from "./contents.ts";
-import { byEnd } from "./runs.ts";
+import {
+  type ArchivedHistory,
+  endOf,
+  hasAllEnds,
+  recordedEnd,
+  toleranceMs,
+} from "../archive/index.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import type { Manifest, SeenEnd } from "../types.ts";
+import { overlap } from "./states.ts";
 
-/** Clocks that differ by less than this agree. */
-export const toleranceMs = 2000;
 /** Without a recorded end, only times show growth. They may be this far apart. */
 const unrecordedMarginMs = 10_000;
 /** An archiver that stops has one segment under way, and one filling. */
 const lateSegmentsMax = 2;
-/** The bounds keep a record small, and a manifest within a Job's report. */
-const recordedMax = { history: 200, backup: 6 };
-const parentsMax = { history: 16, backup: 8 };
-
-export function endOf({ id, segments, rejected, bases }: ArchivedHistory): SeenEnd {
-  const ends = [segments.at(-1), rejected.at(-1)].filter((it) => it !== undefined);
-  const { last = 0, endMs = 0, revision = 0 } = ends.sort(byEnd).at(-1) ?? {};
-  // Segments know no revision before the history's first entry.
-  const ofBase = bases.findLast(({ index }) => index <= last)?.manifest.revision;
-  return { history: id, last, endMs, revision: revision || (ofBase ?? 0) };
-}
-
-/** The time, raised above the sequence of all that is stored. */
-export const nextSequence = (contents: ArchiveContents, nowMs: number): number =>
-  [...contents.histories, ...manifestsOf(contents)].reduce(
-    (most, it) => Math.max(most, sequenceOf(it) + 1),
-    Math.round(nowMs),
-  );
-
-/** The origin of something that begins now. `others` are in order, and the last ones are kept. */
-export function newOrigin(
-  kind: "history" | "backup",
-  contents: ArchiveContents,
-  nowMs: number,
-  known: {
-    readonly parents: readonly string[] | undefined;
-    readonly continues?: readonly string[];
-    readonly others: readonly SeenEnd[];
-  },
-): BackupOrigin {
-  const nearest = (ids: readonly string[]) => [...new Set(ids)].slice(0, parentsMax[kind]);
-  return {
-    sequence: nextSequence(contents, nowMs),
-    ...(known.parents && { parents: nearest(known.parents) }),
-    ...(known.continues?.length && { continues: nearest(known.continues) }),
-    others: known.others.slice(-recordedMax[kind]),
-  };
-}
-
-/** Stands for a cluster among the parents, if a backup of it belongs to no history. */
-export const parentIdOf = (prefix: string, lineage: string): string =>
-  `backup-${shortHash(`${prefix}${lineage}`)}`;
-
-export const backupParentOf = ({ cluster, lineage }: Manifest): string =>
-  parentIdOf(clusterPrefix(cluster.namespace, cluster.name), lineage);
-
-/** Stands among the parents of a standby that was promoted, which tells it from a restored copy. */
-export const promotionMark = (history: string, revision: number): string =>
-  `promoted-${history}-${revision}`;
-
-/** The history that was left and its last revision, if this parent is such a mark. */
-export function promotionIn(parent: string): { history: string; revision: number } | undefined {
-  const [, history, revision] = /^promoted-(\w+)-(\d+)$/.exec(parent) ?? [];
-  return history === undefined ? undefined : { history, revision: Number(revision) };
-}
 
 /** Late: it has entries that a stopping archiver has stored, and that happened before. */
-export type Growth = "None" | "Late" | "Grown";
+type Growth = "None" | "Late" | "Grown";
 
 /** What a history has stored since something began at `sinceMs`, and saw it end at `was`. */
 export function growthOf(
@@ -90,15 +38,12 @@ export function growthOf(
   return end.last > was.last ? "Late" : "None";
 }
 
-export const recordedEnd = (origin: BackupOrigin | undefined, id: string): SeenEnd | undefined =>
-  origin?.others?.find(({ history }) => history === id);
-
 /** What `earlier` has stored since `later` began. Both are of one name. */
 export function growthSince(earlier: ArchivedHistory, later: ArchivedHistory): Growth {
   const { origin, beginTime } = later;
+  // A history that has lost its record has the origin of a base.
+  const isWhole = hasAllEnds(later.record === undefined ? "backup" : "history", origin);
   // A whole list lacks only the histories that began at the same moment.
-  const lengthMax = recordedMax[later.record === undefined ? "backup" : "history"];
-  const isWhole = (origin?.others?.length ?? lengthMax) < lengthMax;
   const nothing = isWhole ? { history: earlier.id, last: 0, endMs: 0, revision: 0 } : undefined;
   return growthOf(earlier, recordedEnd(origin, earlier.id) ?? nothing, Date.parse(beginTime));
 }
@@ -118,7 +63,7 @@ export const shareBase = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
 type Recorded = Pick<Manifest, "origin">;
 
 /** Whether their writers have recorded two lines. */
-export const areApart = ({ origin: a }: Recorded, { origin: b }: Recorded): boolean =>
+const areOfTwoLines = ({ origin: a }: Recorded, { origin: b }: Recorded): boolean =>
   a?.line !== undefined && b?.line !== undefined && a.line.id !== b.line.id;
 
 /** Whether their writers have recorded one line of a cluster with an ID. A copied disk has another place. */
@@ -126,12 +71,12 @@ const areOfOneCluster = ({ origin: a }: Recorded, { origin: b }: Recorded): bool
   a?.identity !== undefined &&
   a.line !== undefined &&
   a.line.id === b?.line?.id &&
-  a.places?.some((it) => b.places?.includes(it)) === true;
+  overlap(a.places ?? [], b.places ?? []);
 
 /** Whether `a` is of another line than `b`, and that line began first. Without an ID, a restore can pass for its parent. */
-const isOfOlderLine = (a: Recorded, b: Recorded): boolean =>
+const isOfEarlierLine = (a: Recorded, b: Recorded): boolean =>
   a.origin?.identity !== undefined &&
-  areApart(a, b) &&
+  areOfTwoLines(a, b) &&
   (a.origin.line?.since ?? 0) < (b.origin?.line?.since ?? 0);
 
 /** Whether `later` began on the running cluster of `earlier`, with its data unchanged. */
@@ -139,41 +84,49 @@ const continues = (later: ArchivedHistory, earlier: ArchivedHistory): boolean =>
   later.origin?.continues?.includes(earlier.id) ??
   (later.record === undefined && areOfOneCluster(later, earlier));
 
-export const areOneLine = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
+/** Whether both archive one log, as before and after a gap, or for two schedules. */
+export const isSameLog = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   shareBase(a, b) || continues(a, b) || continues(b, a);
 
 /** Whether a revision means one state in both. A folder that was put back can continue a history too. */
 export const shareRevisions = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
-  shareBase(a, b) || (areOneLine(a, b) && areOfOneCluster(a, b));
+  shareBase(a, b) || (isSameLog(a, b) && areOfOneCluster(a, b));
 
 /** Whether `later` has taken the place of `earlier`. */
-function ends(
+function hasEnded(
   later: ArchivedHistory,
   earlier: ArchivedHistory,
   all: readonly ArchivedHistory[],
 ): boolean {
   if (!isLater(later, earlier) || growthSince(earlier, later) === "Grown") return false;
-  // If one of two live clusters begins a history after a gap, the other stays a head.
-  const isRivalOf = (it: ArchivedHistory): boolean =>
-    continues(later, it) && areConcurrent(it, earlier) && !areOneLine(it, earlier);
-  return areOneLine(later, earlier) || !(isOfOlderLine(later, earlier) || all.some(isRivalOf));
+  if (isSameLog(later, earlier)) return true;
+  // A replaced cluster that returns does not end the cluster that has replaced it.
+  if (isOfEarlierLine(later, earlier)) return false;
+  // If one of two live clusters begins a history after a gap, the other stays alive.
+  return !all.some(
+    (it) => continues(later, it) && areConcurrent(it, earlier) && !isSameLog(it, earlier),
+  );
 }
 
 /** The histories with a stretch that no later one with a stretch has ended, in their order. */
-export function headsOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
+export function liveHistories(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
   const usable = histories.filter(({ stretches }) => stretches.length > 0);
-  return usable.filter((it) => !usable.some((later) => ends(later, it, histories)));
+  return usable.filter((it) => !usable.some((later) => hasEnded(later, it, histories)));
 }
 
-/** For each line among `histories`, the one whose log reaches furthest. */
-export function linesOf(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
+/** For each log among `histories`, the one that reaches furthest. */
+export function furthestOfEachLog(histories: readonly ArchivedHistory[]): ArchivedHistory[] {
   const lastOf = ({ stretches }: ArchivedHistory): number => stretches.at(-1)?.run.last ?? 0;
   const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
     lastOf(a) > lastOf(b) || (lastOf(a) === lastOf(b) && isLater(a, b));
   return histories.filter(
-    (it) => !histories.some((other) => areOneLine(it, other) && isAhead(other, it)),
+    (it) => !histories.some((other) => isSameLog(it, other) && isAhead(other, it)),
   );
 }
+
+/** One history for each log that nothing has ended. */
+export const liveLogs = (histories: readonly ArchivedHistory[]): ArchivedHistory[] =>
+  furthestOfEachLog(liveHistories(histories));
 
 /** The histories that are alive beside this one, and have another log. */
 export const rivalsOf = (
@@ -183,8 +136,8 @@ export const rivalsOf = (
   histories.filter(
     (it) =>
       areConcurrent(it, history) &&
-      !areOneLine(it, history) &&
-      !histories.some((later) => ends(later, it, histories)),
+      !isSameLog(it, history) &&
+      !histories.some((later) => hasEnded(later, it, histories)),
   );
 
 /** The history's ID, and those of its ancestors from the nearest on. Its relatives have one of them among theirs. */
@@ -219,27 +172,30 @@ export function standingOf(
   all: readonly ArchivedHistory[],
 ): Standing {
   const { archive, origin, cluster, revision, key } = backup;
-  const end = endOf(history);
   if (history.unfit.includes(key)) return "Earlier";
   const named = all.filter(({ id }) => archive?.histories.includes(id));
   const was = recordedEnd(origin, history.id);
-  // A folder that was put back may still fit a history of the same line that ended sooner.
+  // A folder that was put back may still fit a history of the same log that ended sooner.
   if (!was?.differs && named.some((it) => shareBase(it, history)))
-    return (archive?.index ?? 0) > end.last ? "Later" : "Earlier";
-  const startMs = Date.parse(backup.startTime);
-  if (was === undefined) {
-    if (end.revision > 0 && followsById(backup, history, end.revision)) return "Later";
-    const isWhole = (origin?.others?.length ?? recordedMax.backup) < recordedMax.backup;
-    const wasSeen = history.origin !== undefined && sequenceOf(history) > sequenceOf(backup);
-    return !isWhole && !wasSeen && startMs > end.endMs ? "Later" : "Earlier";
-  }
+    return (archive?.index ?? 0) > endOf(history).last ? "Later" : "Earlier";
+  if (was === undefined) return isLaterUnseen(backup, history) ? "Later" : "Earlier";
   // The backup is of a history that this one had replaced, so that cluster has gone on.
-  if (named.some((it) => isLater(history, it) && !areOneLine(it, history))) return "Rival";
-  if (isOfOlderLine(backup, history)) return "Rival";
-  const growth = growthOf(history, was, startMs);
+  if (named.some((it) => isLater(history, it) && !isSameLog(it, history))) return "Rival";
+  if (isOfEarlierLine(backup, history)) return "Rival";
+  const growth = growthOf(history, was, Date.parse(backup.startTime));
   if (growth === "None") return "Later";
-  if (was.differs || cluster.clusterID !== history.clusterID || areApart(backup, history))
+  if (was.differs || cluster.clusterID !== history.clusterID || areOfTwoLines(backup, history))
     return growth === "Late" ? "Later" : "Rival";
   // The backup is of this cluster, from a member without the hold. So revisions can be compared.
   return revision > (history.runs.at(-1)?.revision ?? 0) ? "Later" : "Earlier";
+}
+
+/** The backup records no end of the history. Its time decides only if nothing else can. */
+function isLaterUnseen(backup: Manifest, history: ArchivedHistory): boolean {
+  const end = endOf(history);
+  if (end.revision > 0 && followsById(backup, history, end.revision)) return true;
+  // Its Job would have seen the history, so that began afterwards.
+  if (hasAllEnds("backup", backup.origin)) return false;
+  if (history.origin !== undefined && sequenceOf(history) > sequenceOf(backup)) return false;
+  return Date.parse(backup.startTime) > end.endMs;
 }

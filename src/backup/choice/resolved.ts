@@ -2,11 +2,11 @@
 
 import { assert } from "../../lib/assert.ts";
 import { utcText } from "../../lib/text/moment.ts";
+import { mayBeLater } from "../archive/fit.ts";
+import type { ArchiveBase, ArchivedHistory, ArchiveStretch } from "../archive/index.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
 import type { Manifest } from "../types.ts";
-import type { ArchiveBase, ArchivedHistory, ArchiveStretch } from "./contents.ts";
-import { toleranceMs } from "./descent.ts";
 import { revisionsOf } from "./time-line.ts";
 
 export interface ResolvedTarget {
@@ -23,17 +23,11 @@ export interface ResolvedTarget {
 export interface ArchivedState {
   /** Undefined only without a target, if the newest verified backup is the newest state. */
   readonly resolved: ResolvedTarget | undefined;
-  /** Set if no log is newer than this backup. */
-  readonly backup?: Manifest;
   /** The histories among which it was chosen. */
   readonly among: readonly ArchivedHistory[];
   /** Why it may not be the wanted state. Tell the user. */
   readonly warnings: readonly string[];
 }
-
-/** A member's clock that was behind has dated its base too early. Only the Job's clock shows that. */
-export const mayBeLater = ({ manifest }: ArchiveBase, targetTime = ""): boolean =>
-  Date.parse(manifest.startTime) > Date.parse(targetTime) + toleranceMs;
 
 export function resolvedIn(
   history: ArchivedHistory,
@@ -52,9 +46,6 @@ export function resolvedIn(
   assert(base !== undefined, "a stretch has a base");
   return { history, base, bases, point: { history: history.id, ...point }, throughIndex };
 }
-
-export const unavailable = (message: string): BackupError =>
-  new BackupError("TargetUnavailable", `${message} Nothing was restored.`);
 
 /** The most stretches that a message lists. */
 export const namedMax = 6;
@@ -84,7 +75,7 @@ export function keysOf(backup: Manifest | undefined): string {
 }
 
 /** A refusal to choose. */
-export class SeveralLines extends BackupError {
+export class SeveralClusters extends BackupError {
   /** A sentence with the cause, and the flag that chooses each candidate. */
   readonly candidates: string;
 

@@ -1,10 +1,9 @@
 /** Turns a restore's target into a base and a part of a log. Does no I/O. */
 
+import { assert } from "../../lib/assert.ts";
 import { utcText } from "../../lib/text/moment.ts";
 import { quoted } from "../../lib/text/quoted.ts";
-import type { ArchiveTarget } from "../archive-types.ts";
-import { BackupError } from "../errors.ts";
-import type { Manifest } from "../types.ts";
+import { newerFormat } from "../archive/frames.ts";
 import {
   type ArchiveContents,
   type ArchivedHistory,
@@ -12,19 +11,13 @@ import {
   dueMsOf,
   isOpen,
   stretchesOf,
-} from "./contents.ts";
-import {
-  areConcurrent,
-  areOneLine,
-  isLater,
-  rivalsOf,
-  shareRevisions,
   toleranceMs,
-} from "./descent.ts";
-import { newerFormat } from "./frames.ts";
-import { spanMsOf } from "./merge.ts";
-import { newestState } from "./newest-state.ts";
-import { contradiction } from "./read.ts";
+} from "../archive/index.ts";
+import { spanMsOf } from "../archive/merge.ts";
+import { contradiction } from "../archive/read.ts";
+import type { ArchiveTarget } from "../archive-types.ts";
+import { BackupError, targetUnavailable } from "../errors.ts";
+import { areConcurrent, isLater, isSameLog, rivalsOf, shareRevisions } from "../graph/index.ts";
 import {
   type ArchivedState,
   choiceOfStretch,
@@ -32,20 +25,21 @@ import {
   namedMax,
   type ResolvedTarget,
   resolvedIn,
-  SeveralLines,
-  unavailable,
+  SeveralClusters,
 } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
 
-/** `backups` may be taken if they are newer than the log. Throws BackupError, with TargetUnavailable or AmbiguousSource. */
-export function resolveTarget(
+export const isPoint = (target: ArchiveTarget | undefined): boolean =>
+  (target?.targetTime ?? target?.targetRevision ?? target?.targetIndex) !== undefined;
+
+/** The target must be a point. Throws BackupError, with TargetUnavailable or AmbiguousSource. */
+export function resolvePoint(
   all: ArchiveContents,
-  target: ArchiveTarget = {},
-  backups: readonly Manifest[] = [],
-): ArchivedState {
-  const catalog = target.history === undefined ? all : narrowed(all, target.history);
+  target: ArchiveTarget,
+): ArchivedState & { readonly resolved: ResolvedTarget } {
+  const catalog = target.history === undefined ? all : withHistory(all, target.history);
   const among = catalog.histories;
-  let resolved: ResolvedTarget | undefined;
+  let resolved: ResolvedTarget;
   try {
     resolved = atTarget(catalog, target);
   } catch (error) {
@@ -54,48 +48,40 @@ export function resolveTarget(
     for (const it of among) if (it.contradiction) throw contradiction(it.contradiction, it.id);
     throw error;
   }
-  if (resolved !== undefined) {
-    const rivals = described(stretchesOf({ histories: rivalsOf(resolved.history, among) }));
-    const warnings = rivals ? [`Another cluster of this name was alive too: ${rivals}.`] : [];
-    return { resolved, among, warnings };
-  }
-  assertKnownFormat(catalog);
-  const bases = new Set(
-    stretchesOf(catalog).flatMap((it) => it.bases.map(({ manifest }) => manifest.key)),
-  );
-  const state = newestState(
-    among,
-    backups.filter((it) => !it.possiblyStale && !bases.has(it.key)),
-  );
-  if (state.resolved === undefined && target.history !== undefined)
-    throw unavailable(noStretch(catalog));
-  return state;
+  const rivals = described(stretchesOf({ histories: rivalsOf(resolved.history, among) }));
+  const warnings = rivals ? [`Another cluster of this name was alive too: ${rivals}.`] : [];
+  return { resolved, among, warnings };
 }
 
-/** Undefined without a target. */
-function atTarget(catalog: ArchiveContents, target: ArchiveTarget): ResolvedTarget | undefined {
+function atTarget(catalog: ArchiveContents, target: ArchiveTarget): ResolvedTarget {
   const { targetTime, targetRevision, targetIndex } = target;
   if (targetTime !== undefined) return atTime(catalog, targetTime);
   if (targetRevision !== undefined) return atRevision(catalog, targetRevision);
-  return targetIndex === undefined ? undefined : atIndex(catalog, targetIndex);
+  assert(targetIndex !== undefined, "the target is a point");
+  return atIndex(catalog, targetIndex);
 }
 
-function narrowed(all: ArchiveContents, id: string): ArchiveContents {
+/** Leaves out all other histories. Throws TargetUnavailable if there is no such history. */
+export function withHistory(all: ArchiveContents, id: string): ArchiveContents {
   const histories = all.histories.filter((it) => it.id === id);
   const newer = all.newer.filter(({ key }) => key.endsWith(`/${id}.json`));
   if (histories.length + newer.length > 0) return { ...all, histories, newer };
   const others = described(stretchesOf(all));
-  throw unavailable(`The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`);
+  throw targetUnavailable(
+    `The archive has no history ${quoted(id)}.${others && ` It has ${others}.`}`,
+  );
 }
 
-function assertKnownFormat({ newer }: ArchiveContents): void {
+export function assertKnownFormat({ newer }: ArchiveContents): void {
   for (const { key, format } of newer) throw newerFormat(key, format);
 }
 
-const noStretch = ({ histories }: ArchiveContents): string =>
-  histories.length === 0
-    ? "No log is archived for this cluster, so only its backups can be restored. List them, and name one by its key."
-    : "The archived log has no usable base, so only backups can be restored.";
+export const noStretch = ({ histories }: ArchiveContents): BackupError =>
+  targetUnavailable(
+    histories.length === 0
+      ? "No log is archived for this cluster, so only its backups can be restored. List them, and name one by its key."
+      : "The archived log has no usable base, so only backups can be restored.",
+  );
 
 const historyOf = ({ histories }: ArchiveContents, stretch: ArchiveStretch): ArchivedHistory =>
   histories.find(({ id }) => id === stretch.history) as ArchivedHistory;
@@ -121,11 +107,11 @@ function stretchAt(catalog: ArchiveContents, targetTime: string): ArchiveStretch
     if (other === own) return false;
     // A rival that has not stored this time yet may have lived through it.
     if (areConcurrent(own, other))
-      return !areOneLine(own, other) && timeMs <= Math.max(stretch.toMs, dueMsOf(other));
+      return !isSameLog(own, other) && timeMs <= Math.max(stretch.toMs, dueMsOf(other));
     // One has ended the other. So if their times overlap, a clock has gone back.
     const [earlier, later] = isLater(own, other) ? [stretch, chosen] : [chosen, stretch];
     if (earlier.toMs < timeMs) return false;
-    const allowedMs = areOneLine(own, other) ? overlapMsMax : toleranceMs;
+    const allowedMs = isSameLog(own, other) ? overlapMsMax : toleranceMs;
     if (earlier.toMs - later.fromMs <= allowedMs) return false;
     return wasRunningAt(earlier, timeMs) || !wasRunningAt(later, timeMs);
   });
@@ -136,12 +122,12 @@ function stretchAt(catalog: ArchiveContents, targetTime: string): ArchiveStretch
   );
   if (isOvertaken && !wasRunningAt(chosen, timeMs)) {
     const end = utcText(Math.max(...others.map(({ toMs }) => toMs)));
-    throw unavailable(
+    throw targetUnavailable(
       `${targetTime} is after the archive's end. The nearest time that can be restored is ${end}.`,
     );
   }
   const choices = [...others, chosen].map((it) => choiceOfStretch(it, historyOf(catalog, it)));
-  throw new SeveralLines(`Several histories have ${targetTime}`, choices);
+  throw new SeveralClusters(`Several histories have ${targetTime}`, choices);
 }
 
 function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
@@ -157,7 +143,7 @@ function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
   const stretches = stretchesOf(catalog)
     .filter(isOpen)
     .sort((a, b) => a.toMs - b.toMs);
-  if (stretches.length === 0) throw unavailable(noStretch(catalog));
+  if (stretches.length === 0) throw noStretch(catalog);
   const before = stretches.findLast(({ toMs }) => toMs < timeMs)?.toMs;
   const after = stretches
     .map(({ fromMs }) => fromMs)
@@ -172,7 +158,9 @@ function atTime(catalog: ArchiveContents, targetTime: string): ResolvedTarget {
         : "in a gap of the archive";
   const are =
     nearest.length === 1 ? "time that can be restored is" : "times that can be restored are";
-  throw unavailable(`${targetTime} is ${where}. The nearest ${are} ${nearest.join(" and ")}.`);
+  throw targetUnavailable(
+    `${targetTime} is ${where}. The nearest ${are} ${nearest.join(" and ")}.`,
+  );
 }
 
 function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedTarget {
@@ -182,13 +170,13 @@ function atRevision(catalog: ArchiveContents, targetRevision: number): ResolvedT
   );
   const stretch = having.at(-1);
   if (stretch === undefined) {
-    if (stretches.length === 0) throw unavailable(noStretch(catalog));
+    if (stretches.length === 0) throw noStretch(catalog);
     const ends = stretches.flatMap(revisionsOf).sort((a, b) => a - b);
     const nearest = [
       ends.findLast((it) => it < targetRevision),
       ends.find((it) => it > targetRevision),
     ];
-    throw unavailable(
+    throw targetUnavailable(
       `Revision ${targetRevision} is not in the archive. The nearest that can be restored: ` +
         `${nearest.filter((it) => it !== undefined).join(" and ")}. The archive has ${described(stretches)}.`,
     );
@@ -218,11 +206,11 @@ function atIndex(catalog: ArchiveContents, targetIndex: number): ResolvedTarget 
     if (serving.length > 0 && targetIndex <= stretch.run.last)
       return resolvedIn(historyOf(catalog, stretch), serving, { targetIndex }, targetIndex);
   }
-  if (stretches.length === 0) throw unavailable(noStretch(catalog));
+  if (stretches.length === 0) throw noStretch(catalog);
   const entries = stretches
     .slice(-namedMax)
     .map(({ bases, run }) => `${bases[0]?.index} to ${run.last}`);
-  throw unavailable(
+  throw targetUnavailable(
     `Entry ${targetIndex} is not in the archive. The entries ${entries.join(" and ")} can be restored.`,
   );
 }

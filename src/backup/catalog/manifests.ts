@@ -1,0 +1,27 @@
+/** What a manifest tells by itself: its order and its purpose. Does no I/O. */
+
+import type { Manifest } from "../types.ts";
+
+type Named = Pick<Manifest, "backup" | "schedule">;
+
+type Ordered = Pick<Manifest, "origin"> &
+  (Pick<Manifest, "startTime"> | { readonly beginTime: string });
+
+/** Orders the backups and histories of one name. Older releases give only their time. */
+export const sequenceOf = (it: Ordered): number =>
+  it.origin?.sequence ?? Date.parse("startTime" in it ? it.startTime : it.beginTime);
+
+export const newestFirst = (a: Manifest, b: Manifest): number =>
+  sequenceOf(b) - sequenceOf(a) || Number(a.key < b.key) - Number(a.key > b.key);
+
+/** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
+export const ancestorsMax = 16;
+
+/** The data that a restore replaced. It is newer than the restore's source, and was not wanted. */
+export const isSafetyBackup = ({ backup, schedule }: Named): boolean =>
+  schedule === undefined && /-safety-[0-9a-f]{5}$/.test(backup);
+
+/** The operator took it before a deletion, a restore or a demotion, so no later backup has its data. */
+export const isFinalOrSafety = (it: Named): boolean =>
+  isSafetyBackup(it) ||
+  (it.schedule === undefined && /-(final|abandoned)-[0-9a-f]{8}$/.test(it.backup));

@@ -1,0 +1,108 @@
+/** Restores to the end of a log, and finds the log that this leaves out. Does no I/O. */
+
+import { utcText } from "../../lib/text/moment.ts";
+import { type ArchivedHistory, type ArchiveStretch, endOf } from "../archive/index.ts";
+import { contradiction } from "../archive/read.ts";
+import { targetUnavailable } from "../errors.ts";
+import {
+  ancestryOf,
+  areConcurrent,
+  growthSince,
+  isLater,
+  isSameLog,
+  liveLogs,
+  overlap,
+} from "../graph/index.ts";
+import { choiceOfStretch, type ResolvedTarget, resolvedIn } from "./resolved.ts";
+import { revisionsOf } from "./time-line.ts";
+
+/** A warning about one history. */
+export interface LogNotice {
+  readonly history: ArchivedHistory;
+  readonly text: string;
+}
+
+const lastStretch = ({ stretches }: ArchivedHistory): ArchiveStretch =>
+  stretches.at(-1) as ArchiveStretch;
+
+/** The history must have a stretch. */
+export const choiceOfLog = (history: ArchivedHistory): string =>
+  choiceOfStretch(lastStretch(history), history);
+
+/** `head` must have a stretch. Throws BackupError if newer log is broken. */
+export function endOfLog(
+  head: ArchivedHistory,
+  among: readonly ArchivedHistory[],
+): { readonly resolved: ResolvedTarget; readonly notices: LogNotice[] } {
+  const { run, bases, toMs } = lastStretch(head);
+  const point = { targetIndex: run.last, time: new Date(toMs).toISOString() };
+  const newer = among.filter((it) =>
+    isSameLog(it, head) ? endOf(it).last > run.last : isAfter(it, head),
+  );
+  const advice = newer.every((it) => areConcurrent(it, head) && !isSameLog(it, head))
+    ? `Another history went on beside it: ${choiceOfLog(head)}. Choose that one if your clients used it.`
+    : `The last time that can be restored is ${utcText(toMs)}. Give it as the target time to accept that loss.`;
+  return {
+    resolved: resolvedIn(head, bases, point, run.last),
+    notices: [...newer.flatMap((it) => unreached(it, advice)), ...aboutReplacedLog(head, among)],
+  };
+}
+
+/** For a restore that replays no log. No backup has the end of `newer`. Throws BackupError if that log is broken. */
+export function unreachedLogs(
+  newer: readonly ArchivedHistory[],
+  among: readonly ArchivedHistory[],
+): LogNotice[] {
+  const last = liveLogs(among).at(-1);
+  return newer
+    .filter((it) => last === undefined || isAfter(it, last))
+    .flatMap((it) => unreached(it, "To accept that loss, name a backup by its key."));
+}
+
+/** Whether the history may have writes from after the start of `head`. */
+const isAfter = (history: ArchivedHistory, head: ArchivedHistory): boolean =>
+  history === head ||
+  isLater(history, head) ||
+  (history.stretches.length === 0 && growthSince(history, head) === "Grown");
+
+/** Throws if the end of the log is cut off from its bases. Log that has never had a base only gives a warning. */
+function unreached(history: ArchivedHistory, advice: string): LogNotice[] {
+  const { id, bases, hasDamagedBase, runs, rejected, stretches } = history;
+  if (history.contradiction !== undefined) throw contradiction(history.contradiction, id);
+  const { last, endMs } = endOf(history);
+  if (runs.length + rejected.length === 0 || last === stretches.at(-1)?.run.last) return [];
+  const what = `History ${id} has log up to ${utcText(endMs)}`;
+  const isBroken =
+    hasDamagedBase ||
+    runs.length > 1 ||
+    rejected.length > 0 ||
+    bases.some(({ index }) => index < (runs[0]?.after ?? 0));
+  if (!isBroken) return [{ history, text: `${what}, but no base. Its writes cannot be restored.` }];
+  throw targetUnavailable(
+    `${what}, but a segment or a base before it is missing or damaged. ${advice} ` +
+      "If the storage keeps deleted objects, you can undelete them instead.",
+  );
+}
+
+/** Says what the user may miss of the history whose place `head` has taken. */
+function aboutReplacedLog(head: ArchivedHistory, among: readonly ArchivedHistory[]): LogNotice[] {
+  const others = among.filter((it) => !isSameLog(it, head));
+  const history = others.findLast((it) => it.stretches.length > 0 && isLater(head, it));
+  if (history === undefined) return [];
+  const [, now] = revisionsOf(lastStretch(head));
+  const [, before] = revisionsOf(lastStretch(history));
+  const time = new Date(lastStretch(history).toMs).toISOString();
+  const advice = `To get the earlier data, choose --history=${history.id}, or restore to the time ${time}.`;
+  const ancestry = ancestryOf(head, among);
+  const isRelated =
+    head.lineage !== history.lineage ||
+    others.some((it) => overlap(ancestryOf(it, among), ancestry));
+  // A cluster that was made again without its data is the newest state, but seldom the wanted one.
+  if (now < before || !isRelated) {
+    const text = `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ${advice}`;
+    return [{ history, text }];
+  }
+  if (growthSince(history, head) !== "Late") return [];
+  const text = `The replaced cluster's last writes, up to revision ${before}, were stored late. ${advice}`;
+  return [{ history, text }];
+}

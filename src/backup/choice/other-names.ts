@@ -1,0 +1,53 @@
+/** Says what other names in the storage have that a restore of the newest state would leave out. Does no I/O. */
+
+import { utcText } from "../../lib/text/moment.ts";
+import { dueMsOf, endOf, takerOf } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import {
+  childrenOf,
+  type Graph,
+  isBackup,
+  isHistory,
+  nameOf,
+  type StoredState,
+  takeoverAt,
+} from "../graph/index.ts";
+import { type ChosenState, stateOf } from "./choose.ts";
+import { keysOf } from "./resolved.ts";
+import { describeChild } from "./sentences.ts";
+
+/** Returns warnings. Throws AmbiguousSource if a cluster of another name has taken over. */
+export function aboutOtherNames(graph: Graph, chosen: ChosenState, nowMs: number): string[] {
+  const newest = stateOf(chosen);
+  if (newest === undefined) return [];
+  const name = nameOf(graph.own);
+  const takeover = takeoverAt(graph, newest);
+  const children = childrenOf(graph, newest, takeover);
+  const successors = children
+    .filter(({ isSuccessor }) => isSuccessor)
+    .map((it) => `--cluster=${it.name} has its writes (${describeChild(it)})`);
+  if (takeover !== undefined && successors.length === 0)
+    successors.push(`it has handed over to ${takerOf(takeover)}, which has no backup here`);
+  if (successors.length > 0) {
+    const what = takeover
+      ? `A standby has taken over from the newest restorable state of ${name}.`
+      : `A cluster of another name has taken over from the newest restorable state of ${name}, or is a copy of it.`;
+    const choices = [...successors, stateBefore(newest)].join("; ");
+    const refusal = `${what} Nothing was restored. Choose the one that your clients used: ${choices}.`;
+    throw new BackupError("AmbiguousSource", [refusal, ...chosen.warnings].join(" "));
+  }
+  const isRunning = isHistory(newest) && dueMsOf(newest) > nowMs;
+  return children
+    .filter(({ hasOutlived }) => hasOutlived && !isRunning)
+    .map(
+      (it) =>
+        `${it.name} was made from ${name} while that went on, and has later data (${describeChild(it)}). To restore that, set --cluster=${it.name}.`,
+    );
+}
+
+function stateBefore(state: StoredState): string {
+  if (isBackup(state))
+    return `--key=${state.key} has the state before (revision ${state.revision}, ${state.startTime})${keysOf(state)}`;
+  const { revision, endMs } = endOf(state);
+  return `--history=${state.id} has the state before (revision ${revision}, ${utcText(endMs)})`;
+}

@@ -1,0 +1,65 @@
+/** Builds the graph of a storage, and walks its edges (DESIGN.md). Does no I/O. */
+
+import { assert } from "../../lib/assert.ts";
+import { hasManifest, visibleDamage } from "../catalog/catalog.ts";
+import { edgesWithin, promotions, restoresAcross } from "./edges.ts";
+import { inferredAcross, inferredWithin } from "./inferred/edges.ts";
+import { hasGoneOn, linesIn } from "./lines.ts";
+import { unique } from "./states.ts";
+import type { Edge, Folder, Graph, Line, StoredState } from "./types.ts";
+
+export function graphOf(own: Folder, relatives: readonly Folder[] = []): Graph {
+  const lines = linesIn(own);
+  const edges = [
+    ...edgesWithin(lines),
+    ...promotions(lines, lines, own.takeovers),
+    ...inferredWithin(lines),
+  ];
+  for (const relative of relatives) {
+    const theirs = linesIn(relative);
+    edges.push(...edgesAcross(own, lines, theirs), ...edgesAcross(relative, theirs, lines));
+  }
+  const verified = own.contents.backups
+    .filter(hasManifest)
+    .filter((it) => it.manifest.verified !== undefined && visibleDamage(it) === undefined);
+  return { own, relatives, lines, edges, verified: new Set(verified.map((it) => it.manifest)) };
+}
+
+const edgesAcross = (source: Folder, from: readonly Line[], to: readonly Line[]): Edge[] => [
+  ...restoresAcross(from, to),
+  ...promotions(from, to, source.takeovers),
+  ...inferredAcross(from, to),
+];
+
+/** The state must be one of the graph's own name. */
+export function lineOf({ lines }: Graph, state: StoredState): Line {
+  const line = lines.find(({ states }) => states.includes(state));
+  assert(line !== undefined, "every backup and history is in a line");
+  return line;
+}
+
+/** The lines of the same name from which an edge of this kind leads to `line`. */
+export const sourcesOf = ({ edges }: Graph, line: Line, kind: Edge["kind"]): Line[] =>
+  unique(
+    edges
+      .filter((it) => it.kind === kind && it.to === line && it.from.prefix === line.prefix)
+      .map(({ from }) => from),
+  );
+
+/** The lines of the same name to which an edge of this kind leads from `line`. */
+export const targetsOf = ({ edges }: Graph, line: Line, kind: Edge["kind"]): Line[] =>
+  unique(
+    edges
+      .filter((it) => it.kind === kind && it.from === line && it.to.prefix === line.prefix)
+      .map(({ to }) => to),
+  );
+
+/** The lines whose backups count as those of `line`. One that has stored again is alive, and does not count. */
+export const replacedBy = (graph: Graph, line: Line): Line[] =>
+  sourcesOf(graph, line, "replaced").filter((it) => !hasGoneOn(it, line));
+
+/** The other lines with the data ID of `line`. */
+export const forksOf = (graph: Graph, line: Line): Line[] => [
+  ...sourcesOf(graph, line, "forked"),
+  ...targetsOf(graph, line, "forked"),
+];

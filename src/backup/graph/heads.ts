@@ -1,0 +1,214 @@
+/** Finds the states that nothing has superseded. A restore needs exactly one (DESIGN.md#heads). Does no I/O. */
+
+import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";
+import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/manifests.ts";
+import type { Manifest } from "../types.ts";
+import { forksOf } from "./graph.ts";
+import { areOneFamily, hasGoneOn, hasLog, hasSavedSince } from "./lines.ts";
+import { followsById, liveLogs, type Standing, standingOf } from "./logs.ts";
+import type { SelectedStates } from "./selection.ts";
+import { isBackup, isHistory, overlap } from "./states.ts";
+import type { Graph, Line, StoredState } from "./types.ts";
+
+/** The end of a log, or a backup that no log has overtaken. */
+export interface Tip<State extends StoredState = StoredState> {
+  readonly line: Line;
+  readonly state: State;
+}
+
+interface BackupTip extends Tip<Manifest> {
+  /** A log shows that two clusters of its family were alive at once. */
+  readonly hasRival: boolean;
+}
+
+/** Why a restore prefers other backups to this one. */
+export type Flaw = "Unverified" | "SafetyBackup" | "LacksWrites";
+
+/**
+ * In the order of their lines. A head is an unverified backup if its family has nothing better,
+ * so that its user does not get the data of an unrelated cluster.
+ */
+export function headsOf(graph: Graph, selection: SelectedStates): Tip[] {
+  const offered = offersOf(graph, selection);
+  const lines = [...offered.keys()];
+  const contenders = lines.filter((it) => !lines.some((later) => wasChosenOver(later, it)));
+  const logs = contenders.flatMap((line) =>
+    liveLogs(historiesAround(graph, selection, line))
+      .filter((it) => line.histories.includes(it))
+      .map((state) => ({ line, state })),
+  );
+  const backups = contenders.flatMap((line) =>
+    newestBackups(graph, selection, line, offered.get(line) ?? [], logs),
+  );
+  const heads: Tip[] = [
+    ...logs.filter((log) => !backups.some((it) => supersedesLog(graph, selection, it, log, logs))),
+    ...backups.filter((other) => !backups.some((it) => supersedesBackup(graph, it, other))),
+  ];
+  return heads.sort((a, b) => lines.indexOf(a.line) - lines.indexOf(b.line));
+}
+
+/** The selected objects of the line's family. */
+export const statesAround = ({ lines, states }: SelectedStates, line: Line): StoredState[] =>
+  lines
+    .filter((it) => areOneFamily(it, line))
+    .flatMap((it) => it.states.filter((state) => states.has(state)));
+
+/** The selected histories of the line's family, in the order in which they began. */
+export function historiesAround(
+  graph: Graph,
+  selection: SelectedStates,
+  line: Line,
+): ArchivedHistory[] {
+  const around = statesAround(selection, line).filter(isHistory);
+  return graph.own.contents.histories.filter((it) => around.includes(it));
+}
+
+/** `around` are the objects of the backup's family. */
+export function flawOf(
+  { verified }: Graph,
+  backup: Manifest,
+  around: readonly StoredState[],
+): Flaw | undefined {
+  if (!verified.has(backup)) return "Unverified";
+  if (isSafetyBackup(backup)) return "SafetyBackup";
+  // Without a quorum, a backup may come from a member that lacks what an earlier backup has.
+  const isAhead = (other: Manifest): boolean =>
+    verified.has(other) &&
+    other.cluster.clusterID === backup.cluster.clusterID &&
+    other.revision > backup.revision;
+  return backup.possiblyStale && around.filter(isBackup).some(isAhead) ? "LacksWrites" : undefined;
+}
+
+/**
+ * The lines that have something to restore, each with the backups that count. A family offers only
+ * the best that it has: its log and flawless backups, or else verified ones, or else any.
+ */
+function offersOf(graph: Graph, selection: SelectedStates): Map<Line, Manifest[]> {
+  const offers = new Map<Line, Manifest[]>();
+  for (const line of selection.lines) {
+    const around = statesAround(selection, line);
+    const isFit = (state: StoredState): boolean =>
+      isBackup(state) ? flawOf(graph, state, around) === undefined : state.stretches.length > 0;
+    const isVerified = (state: StoredState): boolean =>
+      isBackup(state) && graph.verified.has(state);
+    const isBest = [isFit, isVerified].find((test) => around.some(test)) ?? isBackup;
+    const best = line.states.filter((it) => selection.states.has(it) && isBest(it));
+    if (best.length > 0) offers.set(line, best.filter(isBackup));
+  }
+  return offers;
+}
+
+/** Whether a user has restored the line from this storage, and has thereby picked one of its clusters. */
+const isUsersChoice = ({ record }: Line): boolean => record?.parent !== undefined;
+
+/** The user's choice supersedes an unrelated cluster that has stored nothing since. */
+const wasChosenOver = (later: Line, earlier: Line): boolean =>
+  later.since > earlier.since &&
+  !areOneFamily(later, earlier) &&
+  isUsersChoice(later) &&
+  !hasGoneOn(earlier, later);
+
+/** Whether clients may have used either line, as far as their backups show. */
+function mayBothBeInUse(graph: Graph, a: Line, b: Line): boolean {
+  if (a === b) return false;
+  if (!areOneFamily(a, b)) return true;
+  const [earlier, later] = graph.lines.indexOf(a) < graph.lines.indexOf(b) ? [a, b] : [b, a];
+  // Of one disk on two machines, either may be the one that was left behind.
+  const isCopiedDisk =
+    forksOf(graph, later).includes(earlier) &&
+    !overlap(later.states[0].origin?.places ?? [], earlier.places);
+  return isCopiedDisk || hasSavedSince(earlier, later);
+}
+
+/** How a backup stands to a live log. */
+function standingTo(
+  graph: Graph,
+  selection: SelectedStates,
+  backup: Tip<Manifest>,
+  log: Tip<ArchivedHistory>,
+): Standing | "Unrelated" {
+  if (!areOneFamily(backup.line, log.line)) return "Unrelated";
+  // If both lines are archived, the recorded ends of their logs are the better evidence.
+  if (!hasLog(backup.line) && mayBothBeInUse(graph, backup.line, log.line)) return "Unrelated";
+  if (backup.state.possiblyStale) return "Earlier";
+  const standing = standingOf(backup.state, log.state, historiesAround(graph, selection, log.line));
+  // A rival's backup counts for as long as the log reaches back to it.
+  const isInWindow = log.state.bases.some(
+    (it) => sequenceOf(it.manifest) < sequenceOf(backup.state),
+  );
+  return standing === "Rival" && !isInWindow ? "Earlier" : standing;
+}
+
+/** Of the line's backups that no log has superseded, the newest, and the newest that is a log's rival. */
+function newestBackups(
+  graph: Graph,
+  selection: SelectedStates,
+  line: Line,
+  backups: readonly Manifest[],
+  logs: readonly Tip<ArchivedHistory>[],
+): BackupTip[] {
+  const stretches = stretchesOf({ histories: historiesAround(graph, selection, line) });
+  const bases = new Set(stretches.flatMap((it) => it.bases.map(({ manifest }) => manifest.key)));
+  const later: Manifest[] = [];
+  const rivals: Manifest[] = [];
+  for (const state of backups.filter(({ key }) => !bases.has(key))) {
+    const standings = logs.map((log) => standingTo(graph, selection, { line, state }, log));
+    if (!standings.includes("Earlier")) (standings.includes("Rival") ? rivals : later).push(state);
+  }
+  return [later, rivals].flatMap((some) => {
+    const state = furthestOf(some);
+    return state === undefined
+      ? []
+      : [{ line, state, hasRival: some === rivals || logsAround(line, logs).length > 1 }];
+  });
+}
+
+const logsAround = (line: Line, logs: readonly Tip[]): Tip[] =>
+  logs.filter((it) => areOneFamily(it.line, line));
+
+/** The backup of one line that has the most writes. That is the newest, unless Jobs overlapped or a clock was wrong. */
+function furthestOf(backups: readonly Manifest[]): Manifest | undefined {
+  const [newest] = backups.toSorted(newestFirst);
+  if (newest === undefined) return undefined;
+  const indexOf = ({ archive }: Manifest): number => archive?.index ?? 0;
+  // Of two Jobs that ran at once, the one that began first may have the later base. But a base that was
+  // already stored, and yet has more entries, is of a folder that has since been put back.
+  const seenIndex = newest.origin?.seenBaseIndex ?? Number.POSITIVE_INFINITY;
+  const [furthest = newest] = backups
+    .filter(({ archive }) => overlap(archive?.histories ?? [], newest.archive?.histories ?? []))
+    .filter((it) => indexOf(it) > Math.max(seenIndex, indexOf(newest)))
+    .sort((a, b) => indexOf(b) - indexOf(a));
+  // A Job that could not list has only its clock for its sequence.
+  const [unlisted] = backups
+    .filter((it) => followsById(it, furthest, furthest.revision))
+    .sort((a, b) => b.revision - a.revision);
+  return unlisted ?? furthest;
+}
+
+/**
+ * Once a log shows that two clusters were alive at once, silence never decides between them, because
+ * the silent one may be the cluster that was lost. Only the backup of a restored cluster does.
+ */
+const decidesRivalry = ({ line }: BackupTip): boolean => isUsersChoice(line) && !hasLog(line);
+
+function supersedesLog(
+  graph: Graph,
+  selection: SelectedStates,
+  backup: BackupTip,
+  log: Tip<ArchivedHistory>,
+  logs: readonly Tip<ArchivedHistory>[],
+): boolean {
+  const rivals = logsAround(log.line, logs).filter((it) => it !== log);
+  const isOwnLog = backup.line === log.line && rivals.every(({ line }) => line !== log.line);
+  if (rivals.length > 0 && !isOwnLog && !decidesRivalry(backup)) return false;
+  return standingTo(graph, selection, backup, log) === "Later";
+}
+
+function supersedesBackup(graph: Graph, backup: BackupTip, other: BackupTip): boolean {
+  if (backup.line === other.line || mayBothBeInUse(graph, backup.line, other.line)) return false;
+  if (other.hasRival && !decidesRivalry(backup)) return false;
+  const follows = (a: BackupTip, b: BackupTip): boolean =>
+    followsById(a.state, b.state, b.state.revision);
+  const beganLater = graph.lines.indexOf(backup.line) > graph.lines.indexOf(other.line);
+  return follows(backup, other) || (beganLater && !follows(other, backup));
+}

@@ -1,0 +1,32 @@
+/** Links lineages by the `ancestors` of their backups. That is all that releases before IDs recorded. Does no I/O. */
+
+import { newestFirst, sequenceOf } from "../../catalog/manifests.ts";
+import type { Manifest } from "../../types.ts";
+import type { Labels } from "../types.ts";
+
+/**
+ * The oldest backup of each lineage whose ancestor went on to take backups, as after a restore for
+ * practice. Such a lineage is a family of its own.
+ */
+export function splitsIn(known: readonly Manifest[]): ReadonlyMap<string, Manifest> {
+  const oldestFirst = known.toSorted(newestFirst).reverse();
+  const last = new Map(oldestFirst.map((it) => [it.lineage, sequenceOf(it)]));
+  const split = oldestFirst.filter((it) =>
+    it.ancestors?.some((of) => (last.get(of) ?? 0) > sequenceOf(it)),
+  );
+  return new Map(split.reverse().map((it) => [it.lineage, it]));
+}
+
+/** The lineages that `known` links to `own` by any chain of restores, and `own` itself. */
+export function linkedLineages(own: Labels, known: readonly Manifest[]): ReadonlySet<string> {
+  const splits = splitsIn(known);
+  const lineagesOf = ({ lineage, ancestors = [] }: Labels): string[] =>
+    splits.has(lineage) ? [lineage] : [lineage, ...ancestors];
+  const family = new Set(lineagesOf(own));
+  const links = known.map(lineagesOf);
+  // A set's iterator also visits what is added meanwhile.
+  for (const member of family) {
+    for (const link of links) if (link.includes(member)) for (const it of link) family.add(it);
+  }
+  return family;
+}

@@ -1,0 +1,42 @@
+/** Finds the line of an object that records none, because an older release wrote it or its Job could not list. Does no I/O. */
+
+import { sequenceOf } from "../../catalog/manifests.ts";
+import { lineageRef } from "../parents.ts";
+import { clusterIdOf, isBackup, isHistory } from "../states.ts";
+import type { StoredState } from "../types.ts";
+
+/** The line of all data that has no ID, until a writer finds two clusters under one lineage. */
+export const lineOfLineage = (lineage: string): string => lineageRef("", lineage);
+
+/** `all` is in order. The result gives the ID of an object's line. */
+export function unrecordedLines(all: readonly StoredState[]): (state: StoredState) => string {
+  const recorded = all.filter(({ origin }) => origin?.line);
+  const archivedAs = archiveLineages(all);
+  return (state) => {
+    // A fork has the same ID and labels as its original, but not the backups from before it began.
+    const lineWith = (matches: (other: StoredState) => boolean): string | undefined =>
+      recorded.findLast((it) => matches(it) && (it.origin?.line?.since ?? 0) <= sequenceOf(state))
+        ?.origin?.line?.id;
+    const identity = state.origin?.identity;
+    if (identity !== undefined) {
+      const byId = lineWith((it) => it.origin?.identity?.id === identity.id);
+      if (byId !== undefined || !identity.isLate) return byId ?? identity.id;
+    }
+    const byLabels = lineWith(
+      (it) => it.lineage === state.lineage && clusterIdOf(it) === clusterIdOf(state),
+    );
+    return byLabels ?? lineOfLineage(archivedAs.get(state.lineage) ?? state.lineage);
+  };
+}
+
+/** One cluster may have been saved under one lineage and archived under another. Maps the first to the second. */
+function archiveLineages(all: readonly StoredState[]): ReadonlyMap<string, string> {
+  const histories = new Map(all.filter(isHistory).map((it) => [it.id, it]));
+  const archivedAs = new Map<string, string>();
+  for (const { lineage, archive, origin } of all.filter(isBackup)) {
+    if (archive === undefined || origin?.line !== undefined) continue;
+    const lineages = archive.histories.flatMap((id) => histories.get(id)?.lineage ?? []);
+    if (lineages[0] && !lineages.includes(lineage)) archivedAs.set(lineage, lineages[0]);
+  }
+  return archivedAs;
+}

@@ -1,0 +1,32 @@
+/** What holds for every graph that Quoin's own programs have written (DESIGN.md#invariants). Does no I/O. */
+
+import { sourcesOf } from "./graph.ts";
+import { unique } from "./states.ts";
+import type { Graph, Line } from "./types.ts";
+
+/** A sentence about the first invariant that the own name breaks. Undefined if all hold. */
+export function brokenInvariant(graph: Graph): string | undefined {
+  for (const line of graph.lines) {
+    const where = `The line ${line.id} in ${line.prefix}`;
+    const ids = firmIdsOf(line);
+    if (ids.length > 1) return `${where} has the data of several clusters: ${ids.join(", ")}.`;
+    if (ancestorsOf(graph, line).has(line)) return `${where} is recorded as its own ancestor.`;
+  }
+  return undefined;
+}
+
+/** A late ID was given to data that existed already, so it proves no difference. */
+const firmIdsOf = ({ states }: Line): string[] =>
+  unique(states.map(({ origin }) => (origin?.identity?.isLate ? undefined : origin?.identity?.id)));
+
+function ancestorsOf(graph: Graph, line: Line): ReadonlySet<Line> {
+  const recorded = { ...graph, edges: graph.edges.filter((it) => !it.isInferred) };
+  const parentsOf = (child: Line): Line[] => [
+    ...sourcesOf(recorded, child, "restored"),
+    ...sourcesOf(recorded, child, "replaced"),
+  ];
+  const found = new Set(parentsOf(line));
+  // A set's iterator also visits what is added meanwhile.
+  for (const ancestor of found) for (const it of parentsOf(ancestor)) found.add(it);
+  return found;
+}

@@ -1,0 +1,71 @@
+/** Tells whether two objects share a past, where no graph has both. Does no I/O. */
+
+import type { ArchivedHistory, HistoryRecord } from "../archive/index.ts";
+import type { DataIdentity, Manifest } from "../types.ts";
+import { sharesPastWithoutId } from "./inferred/shared-past.ts";
+import { linesIn } from "./lines.ts";
+import { ancestryOf, shareBase } from "./logs.ts";
+import { lineageRef, parentsOf } from "./parents.ts";
+import { refsToLine } from "./starts.ts";
+import { beganEmpty, overlap, unique } from "./states.ts";
+import type { Folder } from "./types.ts";
+
+/** A history or a backup that is about to be stored. */
+export type PlannedState = Pick<Manifest, "lineage" | "ancestors" | "origin">;
+
+/** Gives a test for one record of another name. If that passes, the name is worth reading into the graph. */
+export function relativeTest(
+  own: Folder,
+  planned: readonly PlannedState[],
+): (prefix: string, sample: HistoryRecord | Manifest) => boolean {
+  const lines = linesIn(own);
+  const states = [...lines.flatMap((it) => it.states), ...planned];
+  const refs = new Set([...lines.flatMap(refsToLine), ...states.flatMap(parentsOf)]);
+  // Users invent lineages, so the same one under two names links nothing.
+  const lineages = new Set(states.map(({ lineage }) => lineage));
+  const ancestors = new Set(states.flatMap((it) => it.ancestors ?? []));
+  return (prefix, sample) => {
+    const theirs = unique([
+      "id" in sample ? sample.id : undefined,
+      lineageRef(prefix, sample.lineage),
+      sample.origin?.identity?.id,
+      ...parentsOf(sample),
+    ]);
+    return (
+      theirs.some((it) => refs.has(it)) ||
+      ancestors.has(sample.lineage) ||
+      (sample.ancestors ?? []).some((it) => lineages.has(it))
+    );
+  };
+}
+
+/** What a standby has loaded. The storage may no longer have either. */
+export interface LoadedLog {
+  readonly history: string;
+  /** Of its base. */
+  readonly manifest: Manifest;
+}
+
+/** Whether the history has data of the standby's source, or of an ancestor of that. */
+export function sharesPast(
+  history: ArchivedHistory,
+  loaded: LoadedLog,
+  all: readonly ArchivedHistory[],
+): boolean {
+  const own = all.find(({ id }) => id === loaded.history);
+  const theirs = history.origin?.identity;
+  const ours = loaded.manifest.origin?.identity;
+  if (theirs !== undefined && ours !== undefined) {
+    const idsOf = ({ id, parents = [] }: DataIdentity): string[] => [id, ...parents];
+    if (overlap(idsOf(theirs), idsOf(ours))) return true;
+    if (beganEmpty(history)) return false;
+  }
+  if (history.record === undefined && history.origin === undefined) {
+    // The record is lost, and the first base names no parents. Only a later base can prove anything.
+    if (own !== undefined && shareBase(history, own)) return true;
+    const origin = history.bases.find((it) => it.manifest.origin)?.manifest.origin;
+    return origin !== undefined && sharesPast({ ...history, origin }, loaded, all);
+  }
+  const followed = own === undefined ? [loaded.history] : ancestryOf(own, all);
+  return sharesPastWithoutId(history, loaded.manifest, followed, all);
+}

@@ -1,0 +1,60 @@
+/** Finds where the data of one name may have come from another name. Does no I/O. */
+
+import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
+import { lineageRef, parentsOf } from "./parents.ts";
+import { isBackup, unique } from "./states.ts";
+import type { Line, StoredState } from "./types.ts";
+
+/** An object with which a cluster began to store, as far as retention has left it. */
+export interface Start {
+  readonly line: Line;
+  readonly state: StoredState;
+}
+
+/** Every history, and the oldest backup of each cluster that has none. `lines` are those of one folder. */
+export function startsIn(lines: readonly Line[]): Start[] {
+  const logs = lines.flatMap((line) => line.histories.map((state) => ({ line, state })));
+  const archived = new Set(logs.map(({ state }) => state.clusterID));
+  const backups = lines
+    .flatMap((line) => line.backups.map((state) => ({ line, state })))
+    .filter(({ state }) => !archived.has(state.cluster.clusterID))
+    .sort((a, b) => newestFirst(a.state, b.state));
+  const oldest = new Map(backups.map((it) => [it.state.cluster.clusterID, it]));
+  return [...oldest.values(), ...logs.sort((a, b) => sequenceOf(a.state) - sequenceOf(b.state))];
+}
+
+/** What a cluster that was made from this object has among its parents. */
+export const refsTo = ({ line, state }: Start): string[] =>
+  unique([
+    isBackup(state) ? lineageRef(line.prefix, state.lineage) : state.id,
+    state.origin?.identity?.id,
+  ]);
+
+/** What a cluster that was made from any object of this line may have among its parents. */
+export const refsToLine = ({ prefix, histories, backups, lineages, ids }: Line): string[] =>
+  unique([
+    ...histories.map(({ id }) => id),
+    ...backups.flatMap(({ archive }) => archive?.histories ?? []),
+    ...lineages.map((it) => lineageRef(prefix, it)),
+    ...ids,
+  ]);
+
+/**
+ * The line of the nearest parent that is stored under the start's own name or among `sources`.
+ * `starts` are all of the start's name. So after a promotion, a restore in place has the promoted
+ * cluster as its parent, and not the former source.
+ */
+export function nearestParent(
+  { state }: Start,
+  starts: readonly Start[],
+  sources: readonly Line[],
+): Line | undefined {
+  const earlier = starts.filter((it) => sequenceOf(it.state) < sequenceOf(state));
+  const byRef = new Map([
+    ...earlier.flatMap((start) => refsTo(start).map((ref) => [ref, start.line] as const)),
+    ...sources.flatMap((line) => refsToLine(line).map((ref) => [ref, line] as const)),
+  ]);
+  return parentsOf(state)
+    .map((ref) => byRef.get(ref))
+    .find((it) => it !== undefined);
+}

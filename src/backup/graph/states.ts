@@ -1,0 +1,35 @@
+/** What backups and histories have in common. Does no I/O. */
+
+import { type ArchivedHistory, endOf } from "../archive/index.ts";
+import type { Manifest } from "../types.ts";
+import type { StoredState } from "./types.ts";
+
+export const isBackup = (state: StoredState): state is Manifest => "key" in state;
+
+export const isHistory = (state: StoredState): state is ArchivedHistory => !isBackup(state);
+
+export const clusterIdOf = (state: StoredState): string =>
+  isBackup(state) ? state.cluster.clusterID : state.clusterID;
+
+/** By its writer's clock. */
+export const beginMsOf = (state: StoredState): number =>
+  Date.parse(isBackup(state) ? state.startTime : state.beginTime);
+
+/** The time of its newest data. */
+export const endMsOf = (state: StoredState): number =>
+  isBackup(state) ? beginMsOf(state) : endOf(state).endMs;
+
+export const revisionOf = (state: StoredState): number =>
+  isBackup(state) ? state.revision : endOf(state).revision;
+
+/** Whether the ID proves that the data was restored from nothing. */
+export const beganEmpty = ({ origin }: Pick<Manifest, "origin">): boolean =>
+  origin?.identity !== undefined &&
+  !origin.identity.isLate &&
+  origin.identity.parentRevision === undefined;
+
+export const unique = <T>(all: readonly (T | undefined)[]): T[] =>
+  [...new Set(all)].filter((it) => it !== undefined);
+
+export const overlap = (a: readonly string[], b: readonly string[]): boolean =>
+  a.some((it) => b.includes(it));

@@ -1,0 +1,159 @@
+/** Answers who has taken over from a cluster (DESIGN.md#successors). Does no I/O. */
+
+import {
+  type ArchivedHistory,
+  endOf,
+  type HandoverNote,
+  type HistoryRecord,
+  manifestsOf,
+  recordedEnd,
+} from "../archive/index.ts";
+import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
+import type { Manifest } from "../types.ts";
+import { growthOf, isSameLog } from "./logs.ts";
+import { parentsOf, promotionsIn } from "./parents.ts";
+import { refsTo } from "./starts.ts";
+import { beginMsOf, endMsOf, isBackup, overlap, revisionOf } from "./states.ts";
+import type { Edge, Folder, Graph, Line, PromotionPoint, StoredState } from "./types.ts";
+
+/** A name that has a cluster which was made from the own name's data. */
+export interface Child {
+  /** `<namespace>/<cluster>`. */
+  readonly name: string;
+  readonly beginMs: number;
+  readonly endMs: number;
+  /** The highest that the name has stored. */
+  readonly revision: number;
+  /** Undefined if it has stored no backup since it began, so that it cannot be restored. */
+  readonly lastBackup: Manifest | undefined;
+  /** Clients may have moved to it, because it has taken a handover or the source has not gone on since. */
+  readonly isSuccessor: boolean;
+  /** By the clocks, it went on after the source's end. */
+  readonly hasOutlived: boolean;
+}
+
+export const nameOf = ({ prefix }: Pick<Folder, "prefix">): string => prefix.slice(0, -1);
+
+/** `newest` is what a restore of the own name would take. `takeover` is the one at which that has ended. */
+export function childrenOf(graph: Graph, newest: StoredState, takeover?: HandoverNote): Child[] {
+  const restores = graph.edges.filter((it) => isRestoreFrom(graph, newest, it));
+  return graph.relatives.flatMap((relative) => {
+    const starts = restores.filter(({ to }) => to.prefix === relative.prefix).map((it) => it.start);
+    const last = starts.at(-1);
+    if (last === undefined) return [];
+    const backups = manifestsOf(relative.contents).sort(newestFirst);
+    const ends = [
+      ...relative.contents.histories.flatMap(({ runs }) => runs),
+      ...backups.map((it) => ({ revision: it.revision, endMs: endMsOf(it) })),
+    ];
+    const beginMs = startMsOf(last);
+    const endMs = ends.reduce((most, it) => Math.max(most, it.endMs), beginMs);
+    const hasOutlived = endMs > endMsOf(newest);
+    return {
+      name: nameOf(relative),
+      beginMs,
+      endMs,
+      revision: ends.reduce((most, it) => Math.max(most, it.revision), 0),
+      lastBackup: backups.find((it) => sequenceOf(it) >= sequenceOf(last)),
+      isSuccessor:
+        nameOf(relative) === takeover?.standby ||
+        starts.some((start) => !hasGoneOnBeside(graph, newest, start, hasOutlived)),
+      hasOutlived,
+    };
+  });
+}
+
+function isRestoreFrom({ own }: Graph, newest: StoredState, edge: Edge): boolean {
+  const { kind, from, to, start } = edge;
+  if (kind !== "restored" || from.prefix !== own.prefix) return false;
+  if (edge.isInferred && !start.ancestors?.includes(newest.lineage)) return false;
+  // After a fail-back, the newest state itself comes from that child.
+  return !overlap(refsTo({ line: to, state: start }), parentsOf(newest));
+}
+
+/** When the cluster began to store. Retention may have deleted its first backup. */
+const startMsOf = (start: StoredState): number =>
+  (isBackup(start) ? start.origin?.firstMs : undefined) ?? beginMsOf(start);
+
+/** Whether the source has stored anything since a child began with `start`. */
+function hasGoneOnBeside(
+  { own }: Graph,
+  source: StoredState,
+  start: StoredState,
+  isOutlived: boolean,
+): boolean {
+  if (isBackup(source)) return endMsOf(source) > startMsOf(start);
+  const was = recordedEnd(start.origin, source.id);
+  // A child that has seen only the source's earlier histories is older than this one.
+  if (was === undefined && own.contents.histories.some(({ id }) => recordedEnd(start.origin, id)))
+    return true;
+  // After a planned move, the old side often runs idle for a while before it is stopped.
+  if (isOutlived && was?.revision === endOf(source).revision) return false;
+  return growthOf(source, was, startMsOf(start)) === "Grown";
+}
+
+/** The histories that archive the log which this state is a part of. */
+export const historiesOfLog = ({ own }: Graph, state: StoredState): readonly string[] =>
+  isBackup(state)
+    ? (state.archive?.histories ?? [])
+    : own.contents.histories.filter((it) => isSameLog(it, state)).map(({ id }) => id);
+
+/** The takeover at which this state has ended. It also shows a successor that has stored nothing yet. */
+export function takeoverAt(graph: Graph, state: StoredState): HandoverNote | undefined {
+  const histories = historiesOfLog(graph, state);
+  return graph.own.takeovers?.find(
+    ({ history = "", revision = 0 }) =>
+      histories.includes(history) && revisionOf(state) <= revision,
+  );
+}
+
+/** Where standbys have taken over from the line. */
+export const takeoverPoints = (
+  { histories }: Line,
+  takeovers: readonly HandoverNote[],
+): PromotionPoint[] =>
+  takeovers
+    .map(({ history = "", revision = 0 }) => ({ history, revision }))
+    .filter(({ history }) => histories.some(({ id }) => id === history));
+
+/** Whether any archived data of the own name was a standby's. */
+export const wasPromoted = ({ own }: Graph): boolean =>
+  own.contents.histories.some(({ origin }) => promotionsIn(origin?.parents).length > 0);
+
+/** The other names that the own one has handed over to, or was promoted from. */
+export function otherSides({ own, relatives, edges }: Graph): Folder[] {
+  const hasHandedOver = (own.takeovers?.length ?? 0) > 0;
+  const promotions = edges.filter((it) => "point" in it);
+  return relatives.filter(({ prefix }) =>
+    promotions.some(
+      ({ from, to }) => from.prefix === prefix || (to.prefix === prefix && hasHandedOver),
+    ),
+  );
+}
+
+/** Whether a standby took the own name's data over at this point, and `next` goes on with it. */
+export const isHandover = ({ edges }: Graph, at: PromotionPoint, next: ArchivedHistory): boolean =>
+  edges.some(
+    (it) =>
+      it.kind === "handedOver" &&
+      it.start === next &&
+      it.point.history === at.history &&
+      it.point.revision === at.revision,
+  );
+
+/**
+ * The promotion by which another cluster has left the log that `own` still writes, or that of an ancestor.
+ * It needs only the two records, so that an archiver can ask without listing any log.
+ */
+export function promotionBeside(
+  own: HistoryRecord,
+  other: HistoryRecord | Manifest,
+): PromotionPoint | undefined {
+  const ancestry = [own.id, ...(own.origin?.parents ?? [])];
+  // A cluster that itself descends from that promotion has its writes.
+  const foreign = other.origin?.parents?.filter((it) => !ancestry.includes(it));
+  return promotionsIn(foreign).find(({ history }) => ancestry.includes(history));
+}
+
+export const descendsFrom = (own: HistoryRecord, other: HistoryRecord): boolean =>
+  own.id === other.id || own.origin?.parents?.includes(other.id) === true;

@@ -1,0 +1,76 @@
+/** The graph of a storage (DESIGN.md). */
+
+import type { ArchiveContents, ArchivedHistory, HandoverNote } from "../archive/index.ts";
+import type { LineRecord, Manifest } from "../types.ts";
+
+/** A backup, or one archived log. */
+export type StoredState = Manifest | ArchivedHistory;
+
+/** The lineage that a command or an object has, and those that it was restored from. */
+export type Labels = Pick<Manifest, "lineage" | "ancestors">;
+
+/** What has been read of one cluster name. */
+export interface Folder {
+  /** `<namespace>/<cluster>/`. */
+  readonly prefix: string;
+  readonly contents: ArchiveContents;
+  /** The handovers that standbys have taken from this name. Only some questions need them. */
+  readonly takeovers?: readonly HandoverNote[];
+}
+
+/** A node: the backups and histories of one cluster under one name, with no restore or fork between them. */
+export interface Line {
+  /** Unique within its folder. */
+  readonly id: string;
+  readonly prefix: string;
+  /** The sequence of its first object, which retention may have deleted. */
+  readonly since: number;
+  /** What its writers have recorded. The lines that this names may be gone. */
+  readonly record: LineRecord | undefined;
+  /** It has neither a record nor an ID, so only its lineage has grouped it. */
+  readonly isInferred: boolean;
+  /** Oldest first. */
+  readonly states: readonly [StoredState, ...StoredState[]];
+  readonly newest: StoredState;
+  readonly backups: readonly Manifest[];
+  readonly histories: readonly ArchivedHistory[];
+  /** The IDs of its data. It has several only if an upgrade has replaced a late ID. */
+  readonly ids: readonly string[];
+  readonly lineages: readonly string[];
+  /** Its lineages, and those that `ancestors` link to them. */
+  readonly family: ReadonlySet<string>;
+  /** Hashes of the client addresses from which it stored last. Empty if that is not recorded. */
+  readonly places: readonly string[];
+}
+
+/** Where a standby left its source's log. */
+export interface PromotionPoint {
+  readonly history: string;
+  readonly revision: number;
+}
+
+/** How `to` stands to `from`. DESIGN.md#edges has the evidence for each kind. */
+export type Edge = {
+  readonly from: Line;
+  readonly to: Line;
+  /** The object of `to` that shows the edge. */
+  readonly start: StoredState;
+  /** No recorded ID proves it. */
+  readonly isInferred: boolean;
+} & (
+  | { readonly kind: "restored" | "forked" | "replaced" }
+  | { readonly kind: "promoted" | "handedOver"; readonly point: PromotionPoint }
+);
+
+export interface Graph {
+  /** The name that the questions are about. */
+  readonly own: Folder;
+  /** Other names that have been read. */
+  readonly relatives: readonly Folder[];
+  /** The lines of `own`, in the order in which they began. */
+  readonly lines: readonly Line[];
+  /** Each has at least one end among `lines`. */
+  readonly edges: readonly Edge[];
+  /** The backups of `own` that are verified, and show no damage. */
+  readonly verified: ReadonlySet<Manifest>;
+}

@@ -1,0 +1,62 @@
+/** Says why a running cluster continues no stored line (../graph/DESIGN.md#what-a-save-records). Does no I/O. */
+
+import { type Line, lineageRef } from "../graph/index.ts";
+import { hasItsId, isHeld, numberOf, type RunningCluster } from "./running.ts";
+
+export type Beginning =
+  /** A copied disk, or a folder that was put back. */
+  | { readonly kind: "Forked"; readonly originals: readonly Line[] }
+  /** A replaced machine is back, and all of its backups have expired. */
+  | { readonly kind: "Returned"; readonly successor: Line }
+  /** Without `parent`, the data comes from a snapshot that this name does not have. */
+  | { readonly kind: "Restored"; readonly parent: Line | undefined; readonly isHandedOver: boolean }
+  /** A first start, or an emptied disk. */
+  | { readonly kind: "New" };
+
+/** What the members and the storage have shown about a restore. */
+export interface RestoreFacts {
+  readonly parent: Line | undefined;
+  /** The cluster has taken over from its parent by a handover. */
+  readonly isHandedOver: boolean;
+}
+
+export function classify(
+  own: RunningCluster,
+  lines: readonly Line[],
+  source: RestoreFacts,
+): Beginning {
+  // The first two cases repeat the parents of their original, so they must not pass for restores.
+  const originals = lines.filter((it) => hasItsId(own, it) || isHeld(own, it));
+  if (originals.length > 0) return { kind: "Forked", originals };
+  const successor = lines.find((it) => comesAfter(it, own));
+  if (successor !== undefined) return { kind: "Returned", successor };
+  if (source.parent !== undefined || own.identity?.parentRevision !== undefined)
+    return { kind: "Restored", ...source };
+  return { kind: "New" };
+}
+
+/** Whether the line was restored from the cluster, or has replaced it. */
+function comesAfter({ record, newest }: Line, { identity }: RunningCluster): boolean {
+  const earlier = [...(record?.replaces ?? []), ...(newest.origin?.identity?.parents ?? [])];
+  return identity !== undefined && earlier.some((it) => numberOf(it, identity.id) > 0);
+}
+
+/** The stored line that the members name as their parent, directly or through clusters that stored nothing. */
+export function namedParent(own: RunningCluster, lines: readonly Line[]): Line | undefined {
+  const { parents = [], parentRevision = 0 } = own.identity ?? {};
+  const hasRevision = (line: Line): boolean =>
+    line.backups.some(({ revision }) => revision === parentRevision);
+  const refsTo = ({ ids, histories, lineages }: Line): string[] => [
+    ...ids,
+    ...histories.map(({ id }) => id),
+    ...lineages.map((it) => lineageRef(own.prefix, it)),
+  ];
+  for (const ref of [...parents, ...own.past]) {
+    const named = lines.filter((it) => refsTo(it).includes(ref));
+    if (named.length > 0) return named.findLast(hasRevision) ?? named.at(-1);
+  }
+  // A snapshot without an ID tells etcdutl only its revision.
+  const isSource = ({ backups }: Line): boolean =>
+    backups.some((it) => it.revision === parentRevision && it.origin?.identity === undefined);
+  return parents.length === 0 && parentRevision > 1 ? lines.findLast(isSource) : undefined;
+}

@@ -1,0 +1,59 @@
+/** Finds the stored line that a running cluster continues (../graph/DESIGN.md#what-a-save-records). */
+
+import { clusterIdOf, type Line, lineageRef } from "../graph/index.ts";
+import type { Evidence } from "./hashes.ts";
+import { hasItsId, hasItsLabel, isAtItsPlace, isHeld, type RunningCluster } from "./running.ts";
+
+/** Each comparison may make the member read all of its data. */
+const comparedMax = 3;
+
+/** Whether nothing that is recorded tells the cluster from this line, although they share no ID. */
+function mayBeItsOwn(own: RunningCluster, line: Line): boolean {
+  const { identity } = own;
+  if (clusterIdOf(line.newest) !== own.clusterID) return false;
+  if (isHeld(own, line)) return true;
+  if (identity === undefined || identity.isLate) return true;
+  // An older program may have saved this cluster, but not before its restore.
+  const revision = line.backups.at(-1)?.revision ?? 0;
+  return line.ids.length === 0 && revision > (identity.parentRevision ?? 0);
+}
+
+/** The lines that the cluster may continue, the likeliest first. */
+export function candidatesOf(own: RunningCluster, lines: readonly Line[]): Line[] {
+  const byId = lines.filter((it) => hasItsId(own, it) || (isHeld(own, it) && mayBeItsOwn(own, it)));
+  const byLabels = lines.filter(
+    (it) => mayBeItsOwn(own, it) && (own.given === undefined || hasItsLabel(own, it)),
+  );
+  const rankOf = (it: Line): number => Number(isAtItsPlace(own, it)) + Number(hasItsLabel(own, it));
+  return (byId.length > 0 ? byId : byLabels)
+    .reverse()
+    .sort((a, b) => rankOf(b) - rankOf(a))
+    .slice(0, comparedMax);
+}
+
+/** Undefined if the cluster begins a line. */
+export async function continuedLine(
+  own: RunningCluster,
+  lines: readonly Line[],
+  compare: (line: Line, needsProof: boolean) => Promise<Evidence>,
+): Promise<Line | undefined> {
+  let presumed: Line | undefined;
+  // The earlier lines of a place have the same ID, and may be too old to contradict a folder that was put back.
+  let needsProof = false;
+  for (const [at, line] of candidatesOf(own, lines).entries()) {
+    const evidence = await compare(line, needsProof);
+    const isKnown = (hasItsId(own, line) && !needsProof) || isHeld(own, line);
+    if (evidence === "Same" || (evidence === "None" && isKnown)) return line;
+    needsProof ||= hasItsId(own, line) && isAtItsPlace(own, line);
+    // Compaction can leave no evidence. Every nightly backup would then be a cluster of its own.
+    const isLikely = at === 0 && (hasItsLabel(own, line) || isAtItsPlace(own, line));
+    if (evidence === "None" && isLikely && !hasLeft(own, line)) presumed = line;
+  }
+  return presumed;
+}
+
+/** Whether the members were restored from a backup of this line, since it stored last. */
+const hasLeft = ({ prefix, past }: RunningCluster, { lineages, newest }: Line): boolean =>
+  lineages
+    .map((it) => lineageRef(prefix, it))
+    .some((ref) => past.includes(ref) && newest.origin?.parents?.includes(ref) === false);

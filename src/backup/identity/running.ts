@@ -1,0 +1,46 @@
+/** What a running cluster says about itself, and how that matches a stored line. Does no I/O. */
+
+import { type Labels, type Line, overlap } from "../graph/index.ts";
+import type { DataIdentity } from "../types.ts";
+
+export interface RunningCluster {
+  /** `<namespace>/<cluster>/`. */
+  readonly prefix: string;
+  /** Hexadecimal. */
+  readonly clusterID: string;
+  /** Undefined for etcd and older releases. */
+  readonly identity: DataIdentity | undefined;
+  /** The histories for which the members keep their log. */
+  readonly held: readonly string[];
+  /** What the members remember of their parents (../graph/parents.ts). */
+  readonly past: readonly string[];
+  readonly places: readonly string[];
+  /** Undefined without `--lineage`. */
+  readonly given: Labels | undefined;
+  /** The default lineage, unless that is taken. */
+  readonly stem: string;
+}
+
+export const hasItsId = ({ identity }: RunningCluster, line: Line): boolean =>
+  identity !== undefined && line.ids.includes(identity.id);
+
+export const isHeld = ({ held }: RunningCluster, line: Line): boolean =>
+  line.histories.some(({ id }) => held.includes(id));
+
+export const isAtItsPlace = ({ places }: RunningCluster, line: Line): boolean =>
+  overlap(places, line.places);
+
+export const hasItsLabel = ({ given, stem }: RunningCluster, { lineages }: Line): boolean =>
+  lineages.some((it) => (given ? it === given.lineage : numberOf(it, stem) > 0));
+
+/** 1 for the stem itself, N for `stem.N`, and 0 for any other name. */
+export function numberOf(name: string, stem: string): number {
+  if (name === stem) return 1;
+  return (name.startsWith(`${stem}.`) && Number(name.slice(stem.length + 1))) || 0;
+}
+
+/** Two writers that begin at once come to the same name. */
+export function nextName(stem: string, taken: readonly string[]): string {
+  const last = Math.max(0, ...taken.map((it) => numberOf(it, stem)));
+  return last === 0 ? stem : `${stem}.${last + 1}`;
+}

@@ -1,0 +1,84 @@
+/** Decides what a standby does at the end of a round (../archive/DESIGN.md#standby). Does no I/O, and reads no clock. */
+
+import type { Promotion } from "../archive-types.ts";
+import { BackupError, isOf } from "../errors.ts";
+import { brokenInvariant, type Graph } from "../graph/index.ts";
+import type { Course } from "./course.ts";
+import { beyondReach, type StandbyPosition, successorsOf, successorText } from "./reach.ts";
+
+/** What the promotion file says. */
+type Asked = Promotion | "TakeOver" | undefined;
+
+/** Whether the round may end in a promotion. It must then read the whole catalog anew. */
+export const isLastLook = (asked: Asked, isOverdue: boolean): boolean =>
+  asked === "Force" || (asked === "IfSourceStopped" && isOverdue);
+
+/** What a round has read and replayed. */
+export interface RoundFacts {
+  /** Undefined unless it was asked during the whole round, and the round was a last look. */
+  readonly asked: Asked;
+  /** Every cluster of the source's name has broken its promise of a segment. */
+  readonly isOverdue: boolean;
+  /** This standby has taken a handover. */
+  readonly hasWon: boolean;
+  /** Undefined without a state to promote. */
+  readonly position: StandbyPosition | undefined;
+  readonly course: Course;
+  /** Why the standby does not follow another history. */
+  readonly notice: string | undefined;
+  /** Set if the source has closed for a handover that another standby may take. */
+  readonly obstacle: string | undefined;
+}
+
+export type Decision =
+  | { readonly kind: "Follow" }
+  /** It asks for the graph with the other names, and is then made again. */
+  | { readonly kind: "ReadRelatives" }
+  /** `notes` are for the report. `problem` is what Force has overridden. */
+  | { readonly kind: "Promote"; readonly notes: readonly string[]; readonly problem?: BackupError }
+  /** The standby keeps its state and shows the problem. */
+  | { readonly kind: "Wait"; readonly problem: BackupError }
+  | { readonly kind: "Exit"; readonly problem: BackupError };
+
+/** `withRelatives` is the graph with the other names, once they have been read. */
+export function decide(facts: RoundFacts, graph: Graph, withRelatives?: Graph): Decision {
+  const { asked, isOverdue, position, course } = facts;
+  // The source has closed for this very state, so nothing may stop the promotion now.
+  if (facts.hasWon) return { kind: "Promote", notes: [] };
+  if (position === undefined || !isLastLook(asked, isOverdue)) return { kind: "Follow" };
+  const isForced = asked === "Force";
+  const refusal = (problem: BackupError): Decision =>
+    afterFailure(problem, { hasState: true, isForced });
+  const ambiguous = (text: string): Decision => refusal(new BackupError("AmbiguousSource", text));
+
+  if (course.rivals.length > 0) return ambiguous(facts.notice ?? "");
+  const broken = brokenInvariant(graph);
+  if (broken !== undefined) return ambiguous(broken);
+  if (!isForced) {
+    if (facts.obstacle !== undefined) return ambiguous(facts.obstacle);
+    if (withRelatives === undefined) return { kind: "ReadRelatives" };
+    const [successor] = successorsOf(withRelatives, position.reached.history);
+    if (successor !== undefined) return ambiguous(successorText(successor));
+  }
+  const { warnings, problem } = beyondReach(graph, position, course.strangers);
+  if (problem !== undefined) return refusal(problem);
+  const alive = isOverdue ? [] : ["The archive was still growing, so the source may be alive."];
+  const ignored = course.strangers.map(
+    ({ id }) => `History ${id} is of a cluster with other data, and was not followed.`,
+  );
+  return { kind: "Promote", notes: [...alive, ...ignored, ...warnings] };
+}
+
+/** For a round that has failed, or has found a reason against the promotion. */
+export function afterFailure(
+  problem: BackupError,
+  { hasState, isForced }: { readonly hasState: boolean; readonly isForced: boolean },
+): Decision {
+  if (!hasState) {
+    const isLasting = isOf(problem, ["KeyMissing", "AmbiguousSource", "NotEnoughSpace"]);
+    return { kind: isLasting ? "Exit" : "Wait", problem };
+  }
+  if (!isForced) return { kind: "Wait", problem };
+  const note = `The promotion was forced, and newer writes may be missing. The cause: ${problem.message}`;
+  return { kind: "Promote", notes: [note], problem };
+}

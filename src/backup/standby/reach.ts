@@ -1,0 +1,109 @@
+/** Finds the stored writes that a standby's replay does not reach. Does no I/O. */
+
+import { utcText } from "../../lib/text/moment.ts";
+import { type ArchivedHistory, endOf, type HandoverNote } from "../archive/index.ts";
+import type { ReachedPoint } from "../archive-types.ts";
+import { hasManifest } from "../catalog/catalog.ts";
+import { choose } from "../choice/choose.ts";
+import { describeChild } from "../choice/sentences.ts";
+import { BackupError, isOf } from "../errors.ts";
+import {
+  type Child,
+  childrenOf,
+  type Graph,
+  graphOf,
+  isLater,
+  linesOfFamily,
+  standingOf,
+} from "../graph/index.ts";
+import type { Manifest } from "../types.ts";
+
+export interface StandbyPosition {
+  readonly reached: ReachedPoint;
+  /** The followed lineage. Only backups of its family can have writes that the standby lacks. */
+  readonly lineage: string;
+  /** The value of `--schedule`. */
+  readonly schedule: string | undefined;
+  /** Those that the standby's flags select. */
+  readonly histories: readonly ArchivedHistory[];
+}
+
+interface Unreached {
+  readonly warnings: readonly string[];
+  /** Set if a promotion needs Force. */
+  readonly problem?: BackupError;
+}
+
+/** The clusters of other names that have taken over from this history. */
+export function successorsOf(graph: Graph, history: string, takeover?: HandoverNote): Child[] {
+  const own = graph.own.contents.histories.find(({ id }) => id === history);
+  if (own === undefined) return [];
+  return childrenOf(graph, own, takeover).filter(({ isSuccessor }) => isSuccessor);
+}
+
+export const successorText = (child: Child): string =>
+  `${child.name} has already taken over from the source (${describeChild(child)}), and this standby lacks its writes. They are stored under --cluster=${child.name}.`;
+
+/** What is stored under the source's own name. `strangers` have other data, and do not count. */
+export function beyondReach(
+  graph: Graph,
+  position: StandbyPosition,
+  strangers: readonly ArchivedHistory[],
+): Unreached {
+  const { reached, lineage, schedule } = position;
+  const histories = position.histories.filter((it) => !strangers.includes(it));
+  const own = histories.find(({ id }) => id === reached.history);
+  if (own === undefined) return { warnings: [] };
+  const isOfStranger = ({ archive }: Manifest): boolean =>
+    strangers.some(({ id }) => archive?.histories.includes(id));
+  const later = linesOfFamily(graph.lines, { lineage })
+    .flatMap(({ backups }) => backups)
+    .filter((it) => !isOfStranger(it) && hasOtherWrites(it, reached))
+    .findLast((it) => standingOf(it, own, histories) === "Later");
+  if (later !== undefined) {
+    return unavailable(
+      `The source ran on after its archive ended: the backup ${later.key} has revision ${later.revision}. ` +
+        "To get those writes, restore that backup instead.",
+    );
+  }
+  const { prefix, contents } = graph.own;
+  const backups = contents.backups.filter((it) => !hasManifest(it) || !isOfStranger(it.manifest));
+  const related = graphOf({ prefix, contents: { ...contents, histories, backups } });
+  try {
+    return { warnings: choose(related, {}, { lineage, schedule }).warnings };
+  } catch (error) {
+    // The standby's course deals with other histories, and a rival's backup takes nothing from its source.
+    if (isOf(error, ["AmbiguousSource"]))
+      return { warnings: ["Another cluster of the source's name was alive too."] };
+    if (!isOf(error, ["TargetUnavailable"])) throw error;
+    return beyondDamage(own, histories, reached);
+  }
+}
+
+/** A lower revision is newer only after a restore. */
+function hasOtherWrites(backup: Manifest, { history, revision }: ReachedPoint): boolean {
+  const isOfSameLog = backup.possiblyStale || backup.archive?.histories.includes(history);
+  return isOfSameLog ? backup.revision > revision : backup.revision !== revision;
+}
+
+/** The standby may have replayed the log that is now missing. */
+function beyondDamage(
+  own: ArchivedHistory,
+  histories: readonly ArchivedHistory[],
+  { index, time }: ReachedPoint,
+): Unreached {
+  const unreached = histories.filter((it) =>
+    it === own ? endOf(it).last > index : isLater(it, own),
+  );
+  const endMs = Math.max(0, ...unreached.map((it) => endOf(it).endMs));
+  if (endMs === 0) return { warnings: [] };
+  return unavailable(
+    `The archive has log up to ${utcText(endMs)}, but a base or a segment before it is missing or damaged. ` +
+      `The standby has the state of ${time}.`,
+  );
+}
+
+const unavailable = (message: string): Unreached => ({
+  warnings: [],
+  problem: new BackupError("TargetUnavailable", message),
+});
