@@ -242,8 +242,13 @@ export interface JobReport {
   readonly liveBytes?: number;
   /** Set by `newest` if the log must be replayed on the backup in `manifest`. */
   readonly point?: ArchivePoint;
-  /** Set by `newest`, a restore or a promotion if its result may not be the wanted state, and by `save` if the next restore's may not be. `message` has these sentences too. */
+  /** Set by `newest`, a restore or a promotion if its result may not be the wanted state, and by `save` and `copy` if the next restore's may not be. `message` has these sentences too. */
   readonly warning?: string;
+  /**
+   * Set by `save` and `copy`: what a plain restore from the storage that they wrote would give. With Unverified
+   * and Other, it would refuse or lack the newest state, and `warning` says why.
+   */
+  readonly outlook?: "Newest" | "Unverified" | "Other" | "Unchecked";
   /** Set by a restore that replayed the log. */
   readonly reached?: ReachedPoint;
   /** Set by `hand-over`, by `reopen`, and by a standby that has taken over. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { hasManifest, readCatalog } from "../../src/backup/catalog/catalog.ts";
 import { encodeRecord } from "../../src/backup/catalog/records.ts";
-import { WrongContent } from "../../src/backup/errors.ts";
+import { BackupError, WrongContent } from "../../src/backup/errors.ts";
 import { manifestKey } from "../../src/backup/object-keys.ts";
 import type { CopyOptions } from "../../src/backup/options.ts";
 import { deleteArtifact } from "../../src/backup/retention/remove.ts";
@@ -226,6 +226,7 @@ for (const stem of ["shop/", "shop/archive-"]) {
     const options = { ...labelsOf("a"), retention: { keepLast: 1 } };
     const { from, to, run } = pair(options);
     const beginnings = new Map<string, number>();
+    const parentOf: Record<string, string> = { b: "a", c: "b", d: "a" };
     let saves = 0;
     const save = (id: string, change: Partial<Manifest> = {}): string => {
       const sequence = 100 * dayMs + ++saves;
@@ -234,32 +235,51 @@ for (const stem of ["shop/", "shop/archive-"]) {
       return storeSound(from, (10 - saves) * dayMs, {
         ...labelsOf(id),
         ...(id !== "a" && { ancestors: [labelsOf("a").lineage] }),
-        origin: { sequence, line: { id, since } },
+        origin: { sequence, line: { id, since, ...(parentOf[id] && { parent: parentOf[id] }) } },
         ...change,
       }).key;
     };
     return { to, run, save, options, first: save("a") };
   }
 
-  test(`after restores, a copy of ${stem}LINEAGE fails until it gets the flags that it names`, async () => {
-    const { to, run, save, options, first } = withDefaults();
+  test(`a copy of ${stem}LINEAGE follows the cluster through its restores, and prunes each on its own`, async () => {
+    const { to, run, save, first } = withDefaults();
     save("b");
-    assert.equal((await run()).reason, "InvalidConfig");
-    assert.deepEqual(to.keys, [first, manifestKey(first)]);
-    const newest = save("c");
-    const wanted = labelsOf("c");
+    const second = save("b");
+    assert.deepEqual((await run()).copied, { count: 2, present: 0 });
+    const third = save("c", { ancestors: [labelsOf("b").lineage, labelsOf("a").lineage] });
+    await run();
+    const newest = save("c", { ancestors: [labelsOf("b").lineage, labelsOf("a").lineage] });
+    const { outcome, warning, outlook, message } = await run();
+    assert.equal(outcome, "Succeeded");
+    assert.deepEqual(
+      [first, second, third, newest].map((key) => to.objects.has(key)),
+      [true, true, false, true],
+    );
+    assert.deepEqual([warning, outlook], [undefined, "Newest"]);
+    assert(message.includes(`quoin backup delete ${to.uri} --key=${second} `), message);
+    // A member that was left behind without a quorum is no sign of life.
+    save("a", { possiblyStale: true });
+    const later = save("c", { ancestors: [labelsOf("b").lineage, labelsOf("a").lineage] });
+    assert.deepEqual([(await run()).outlook, to.objects.has(later)], ["Newest", true]);
+  });
+
+  test(`a copy of ${stem}LINEAGE fails beside an emptied cluster, until it gets the flags that it names`, async () => {
+    const { to, run, save, options, first } = withDefaults();
+    const emptied = save("e", { ancestors: [] });
     const { reason, message } = await run();
     assert.equal(reason, "InvalidConfig");
+    assert.deepEqual(to.keys, [first, manifestKey(first)]);
+    const wanted = labelsOf("e");
     assert(message.includes(`--schedule=${wanted.schedule} --lineage=${wanted.lineage} `), message);
-    for (const labels of [wanted, labelsOf("a")]) {
-      Object.assign(options, labels);
-      const { outcome, warning } = await run();
-      assert.deepEqual([outcome, warning], ["Succeeded", undefined]);
-      assert(to.objects.has(first) && to.objects.has(newest));
-    }
-    save("c");
-    save("a", { possiblyStale: true });
-    assert.equal((await run()).reason, "InvalidConfig");
+    Object.assign(options, wanted);
+    const { outcome, warning, outlook } = await run();
+    assert.deepEqual([outcome, outlook, to.objects.has(emptied)], ["Succeeded", "Other", true]);
+    assert.match(warning ?? "", /second storage\. A restore would now refuse to choose/);
+    const [, key = "", lineage = ""] =
+      /delete \S+ --key=(\S+) --lineage=(\w+)/.exec(warning ?? "") ?? [];
+    await deleteArtifact(to, key, lineage, to.nowMs);
+    assert.equal((await run()).warning, undefined);
   });
 
   test(`a copy of ${stem}LINEAGE only warns of a drill beside a living source`, async () => {
@@ -275,9 +295,29 @@ for (const stem of ["shop/", "shop/archive-"]) {
   });
 }
 
-test("a copy of a named schedule ignores a restored cluster's other schedules", async () => {
+test("a copy of a named schedule warns while the restored cluster has only other schedules", async () => {
   const { from, run } = pair();
-  storeSound(from, 5 * dayMs, { lineage: "later", ancestors: [lineage], schedule: "shop/other" });
+  const restored = { lineage: "later", ancestors: [lineage] };
+  storeSound(from, 5 * dayMs, { ...restored, schedule: "shop/other" });
   const { outcome, warning } = await run();
-  assert.deepEqual([outcome, warning], ["Succeeded", undefined]);
+  assert.equal(outcome, "Succeeded");
+  assert.match(warning ?? "", /copy with --schedule=shop\/other --lineage=later /);
+  storeSound(from, 6 * dayMs, restored);
+  storeSound(from, 7 * dayMs, { ...restored, schedule: "shop/other" });
+  assert.equal((await run()).warning, undefined);
+});
+
+test("a copy whose second storage cannot be checked says so, and succeeds", async () => {
+  const { to, run } = pair();
+  to.folders = () => Promise.reject(new BackupError("DestinationFailed", "It is broken."));
+  const { outcome, outlook, warning, message } = await run();
+  assert.deepEqual([outcome, outlook, warning], ["Succeeded", "Unchecked", undefined]);
+  assert.match(message, /could not be checked: It is broken/);
+});
+
+test("credentials for one cluster's prefix are enough for the check", async () => {
+  const { to, run } = pair();
+  to.folders = () => Promise.reject(new BackupError("AccessDenied", "Denied."));
+  const { outlook, warning } = await run();
+  assert.deepEqual([outlook, warning], ["Newest", undefined]);
 });

@@ -5,11 +5,12 @@ import { fc } from "../../rigs/fast-check.ts";
 import { changesBetween, kindOfChange } from "../../src/commands/look-back/changes.ts";
 import { parseSource } from "../../src/commands/look-back/past/source.ts";
 import type { KeyVersion } from "../../src/commands/look-back/past/types.ts";
-import { bytesField, jsonLine, shellWord, shownKey } from "../../src/commands/print/text.ts";
+import { bytesField, jsonLine, shownKey } from "../../src/commands/print/text.ts";
 import { diffLines } from "../../src/commands/print/values.ts";
 import { RevisionSet } from "../../src/commands/undo/revisions.ts";
 import { isTerminating } from "../../src/commands/undo/terminating.ts";
 import { textOfBytes } from "../../src/lib/bytes/byte-text.ts";
+import { shellWord } from "../../src/lib/text/printable.ts";
 
 async function* pagesOf(state: ReadonlyMap<number, number>, size: number) {
   const all = [...state]

@@ -47,7 +47,7 @@ export function statusOf(
 ): ArchiverStatus {
   const { writer } = reader;
   const problem = archivingProblem(reader);
-  const problems = reader.isHandedOver ? [] : [upkeep.rival, clocks.problem, upkeep.problem];
+  const problems = reader.isHandedOver ? [] : [upkeep.outlook, clocks.problem, upkeep.problem];
   const upkeepProblem = problems.filter(Boolean).join(" ");
   const end = restorableEnd(reader, upkeep);
   const { firstRestorableTime, gaps = [], proven, proofProblem } = upkeep.timeLine ?? {};

@@ -16,7 +16,7 @@ import {
   withStretches,
   writeSealed,
 } from "../archive/index.ts";
-import { ambiguityIn } from "../choice/choose.ts";
+import { outlookOf } from "../choice/outlook.ts";
 import { completeMsOf, type TimeLine, timeLineOf } from "../choice/time-line.ts";
 import { areConcurrent, graphOf, historiesOfFamily, isSameLog, rivalsOf } from "../graph/index.ts";
 import type { Job } from "../job.ts";
@@ -50,8 +50,8 @@ export class Upkeep {
   /** The history whose newest log can be restored. */
   restorable: string | undefined;
   problem: string | undefined;
-  /** Set while another cluster makes a restore ambiguous. */
-  rival: string | undefined;
+  /** Set while a plain restore would not give this cluster's newest state. */
+  outlook: string | undefined;
   /** Resolves when no child runs. It never rejects. */
   base: Promise<unknown> = Promise.resolve();
   readonly #store: ArchiveStore;
@@ -138,7 +138,11 @@ export class Upkeep {
     const graph = graphOf({ prefix: this.#store.prefix, contents: catalog });
     const family = { ...catalog, histories: historiesOfFamily(graph, o) };
     const isRestorable = await this.#show(family, writer, members.clocks);
-    this.rival = rivalProblem(history, catalog, o.windowMs) ?? ambiguityIn(graph);
+    // No other name can be the successor of a log that grows, so a round reads none.
+    const written = { graph, uri: this.#store.destination.uri, nowMs: Date.now() };
+    this.outlook =
+      rivalProblem(history, catalog, o.windowMs) ??
+      outlookOf(written, isRestorable ? history : undefined).warning;
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);

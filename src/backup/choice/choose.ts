@@ -2,8 +2,8 @@
 
 import type { ArchivedHistory } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
-import { BackupError } from "../errors.ts";
 import {
+  abandonedBeside,
   flawOf,
   type Graph,
   headsOf,
@@ -19,7 +19,7 @@ import {
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import { endOfLog, unreachedLogs } from "./log-end.ts";
-import { type ArchivedState, SeveralClusters } from "./resolved.ts";
+import type { ArchivedState } from "./resolved.ts";
 import { aboutEarlier, aboutNewer, severalHeads } from "./sentences.ts";
 import { assertKnownFormat, isPoint, noStretch, resolvePoint, withHistory } from "./targets.ts";
 
@@ -78,13 +78,15 @@ function newestState(graph: Graph, selection: SelectedStates): ChosenState {
     const warnings = unreachedLogs(among, among).map(({ text }) => text);
     return { resolved: undefined, among, warnings, remarks: [] };
   }
-  const { state } = head;
+  const { line, state } = head;
+  const abandoned = abandonedBeside(graph, line).flatMap(({ histories }) => histories);
+  const logs = among.filter((it) => !abandoned.includes(it));
   const { resolved, notices } = isBackup(state)
     ? {
         resolved: undefined,
-        notices: unreachedLogs(logsBeyond(graph, selection, head, among), among),
+        notices: unreachedLogs(logsBeyond(graph, selection, head, logs), logs),
       }
-    : endOfLog(state, among);
+    : endOfLog(state, logs);
   const earlier = aboutEarlier(graph, selection, head, notices);
   return {
     resolved,
@@ -111,19 +113,4 @@ function logsBeyond(
     .filter(isBackup)
     .filter((it) => !it.possiblyStale && flawOf(graph, it, around) === undefined);
   return among.filter((log) => !backups.some((it) => standingOf(it, log, among) === "Later"));
-}
-
-/** Says so if a restore without a target would now ask which cluster is meant. */
-export function ambiguityIn(graph: Graph): string | undefined {
-  try {
-    choose(graph);
-  } catch (error) {
-    if (!(error instanceof BackupError)) throw error;
-    if (!(error instanceof SeveralClusters)) return undefined;
-    return (
-      `A restore would now refuse to choose. ${error.candidates} ` +
-      "Give each cluster a name or a prefix of its own, and delete the backups that you do not need."
-    );
-  }
-  return undefined;
 }

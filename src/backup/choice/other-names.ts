@@ -8,7 +8,11 @@ import {
   type Graph,
   isBackup,
   isHistory,
+  lastMsOf,
+  lineOf,
   nameOf,
+  namesakesOf,
+  revisionOf,
   type StoredState,
   takeoverAt,
 } from "../graph/index.ts";
@@ -37,12 +41,23 @@ export function aboutOtherNames(graph: Graph, chosen: ChosenState, nowMs: number
     throw new BackupError("AmbiguousSource", [refusal, ...chosen.warnings].join(" "));
   }
   const isRunning = isHistory(newest) && dueMsOf(newest) > nowMs;
-  return children
+  const outliving = children
     .filter(({ hasOutlived }) => hasOutlived && !isRunning)
     .map(
       (it) =>
         `${it.name} was made from ${name} while that went on, and has later data (${describeChild(it)}). To restore that, set --cluster=${it.name}.`,
     );
+  return [...newerUnderOtherNames(graph, newest), ...outliving];
+}
+
+/** The revisions of one cluster need no clock to be compared. */
+function newerUnderOtherNames(graph: Graph, newest: StoredState): string[] {
+  return namesakesOf(graph, lineOf(graph, newest)).flatMap((line) => {
+    const revision = line.states.reduce((most, it) => Math.max(most, revisionOf(it)), 0);
+    if (revision <= revisionOf(newest)) return [];
+    const name = nameOf(line);
+    return `This cluster has newer data under the name ${name} (revision ${revision}, ${utcText(lastMsOf(line))}). To restore that, set --cluster=${name}.`;
+  });
 }
 
 function stateBefore(state: StoredState): string {

@@ -6,6 +6,7 @@ import { mayBeLater } from "../archive/fit.ts";
 import type { ArchiveBase, ArchivedHistory, ArchiveStretch } from "../archive/index.ts";
 import type { ArchivePoint } from "../archive-types.ts";
 import { BackupError } from "../errors.ts";
+import type { Line } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import { revisionsOf } from "./time-line.ts";
 
@@ -78,13 +79,16 @@ export function keysOf(backup: Manifest | undefined): string {
 export class SeveralClusters extends BackupError {
   /** A sentence with the cause, and the flag that chooses each candidate. */
   readonly candidates: string;
+  /** Those of the candidates, if the newest state was asked for. */
+  readonly lines: readonly Line[];
 
-  constructor(what: string, choices: readonly string[]) {
+  constructor(what: string, choices: readonly string[], lines: readonly Line[] = []) {
     const candidates = `${what}: ${choices.slice(-namedMax).join("; ")}.`;
     super(
       "AmbiguousSource",
       `${candidates} Nothing was restored. Choose the one that your clients used.`,
     );
     this.candidates = candidates;
+    this.lines = lines;
   }
 }

@@ -34,7 +34,8 @@ const listed = (all: readonly string[]): string =>
   all.slice(0, namedMax).join("; ") +
   (all.length > namedMax ? `; and ${all.length - namedMax} more` : "");
 
-const choiceOf = (state: StoredState): string =>
+/** The flag that chooses the state, and what that has. */
+export const choiceOf = (state: StoredState): string =>
   isBackup(state) ? choiceOfBackup(state) : choiceOfLog(state);
 
 /** The flag that chooses the line's newest state, and what that has. Undefined if it has none. */
@@ -57,7 +58,11 @@ export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
   const what = heads.every(isApart)
     ? "Backups of unrelated clusters have this name, as after an emptied disk or beside a running copy"
     : "Several clusters of this name were alive at the same time";
-  return new SeveralClusters(what, choices);
+  return new SeveralClusters(
+    what,
+    choices,
+    heads.map(({ line }) => line),
+  );
 }
 
 /** Names the parent, and the earlier lines that nothing is known to have replaced. It leaves out those that `notices` name. */
@@ -140,10 +145,11 @@ function whyPassedOver(
   head: Tip,
   backup: Manifest,
 ): string {
-  if (selection.schedule !== undefined && backup.schedule !== selection.schedule)
-    return "have another schedule";
   const around = statesAround(selection, head.line);
-  if (!around.includes(backup)) return "are of another cluster";
+  if (!around.includes(backup)) {
+    const isScheduled = (selection.schedule ?? backup.schedule) === backup.schedule;
+    return isScheduled ? "are of another cluster" : "have another schedule";
+  }
   const flaw = flawOf(graph, backup, around);
   if (flaw !== undefined) return flawTexts[flaw];
   if (!backup.possiblyStale) return "have no later write";

@@ -1,5 +1,18 @@
 /** Names the schedule of a command that has neither `--lineage` nor `--schedule`. */
 
+import type { Manifest } from "../types.ts";
+
+const commands = ["save", "archive"] as const;
+
+/** The command whose default schedule for this lineage has that name, if any. */
+export function defaultCommandOf({
+  lineage,
+  schedule = "",
+}: Pick<Manifest, "lineage" | "schedule">): (typeof commands)[number] | undefined {
+  const [namespace = ""] = schedule.split("/");
+  return commands.find((command) => schedule === defaultSchedule(command, namespace, lineage));
+}
+
 /** An archiver has its own, so that a save's rules spare its bases. */
 export function defaultSchedule(
   command: "save" | "archive",

@@ -23,6 +23,14 @@ export function edgesWithin(lines: readonly Line[]): Edge[] {
   });
 }
 
+/** One cluster that has stored under two names. The edge leads to the line that began later. */
+export const continuations = (sources: readonly Line[], targets: readonly Line[]): Edge[] =>
+  sources.flatMap((from) =>
+    targets
+      .filter((to) => from.since <= to.since && overlap(from.ids, to.ids))
+      .map((to): Edge => ({ kind: "continued", from, to, start: to.states[0], isInferred: false })),
+  );
+
 /** The restores from the lines of one folder to those of another. */
 export function restoresAcross(sources: readonly Line[], targets: readonly Line[]): Edge[] {
   const starts = startsIn(targets);

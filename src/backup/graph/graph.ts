@@ -2,9 +2,10 @@
 
 import { assert } from "../../lib/assert.ts";
 import { hasManifest, visibleDamage } from "../catalog/catalog.ts";
-import { edgesWithin, promotions, restoresAcross } from "./edges.ts";
-import { inferredAcross, inferredWithin } from "./inferred/edges.ts";
-import { hasGoneOn, linesIn } from "./lines.ts";
+import type { Manifest } from "../types.ts";
+import { continuations, edgesWithin, promotions, restoresAcross } from "./edges.ts";
+import { inferredAcross, inferredContinuations, inferredWithin } from "./inferred/edges.ts";
+import { hasGoneOn, lastMsOf, linesIn } from "./lines.ts";
 import { unique } from "./states.ts";
 import type { Edge, Folder, Graph, Line, StoredState } from "./types.ts";
 
@@ -26,8 +27,10 @@ export function graphOf(own: Folder, relatives: readonly Folder[] = []): Graph {
 }
 
 const edgesAcross = (source: Folder, from: readonly Line[], to: readonly Line[]): Edge[] => [
+  ...continuations(from, to),
   ...restoresAcross(from, to),
   ...promotions(from, to, source.takeovers),
+  ...inferredContinuations(from, to),
   ...inferredAcross(from, to),
 ];
 
@@ -37,6 +40,9 @@ export function lineOf({ lines }: Graph, state: StoredState): Line {
   assert(line !== undefined, "every backup and history is in a line");
   return line;
 }
+
+export const backupWithKey = ({ lines }: Graph, key: string): Manifest | undefined =>
+  lines.flatMap(({ backups }) => backups).find((it) => it.key === key);
 
 /** The lines of the same name from which an edge of this kind leads to `line`. */
 export const sourcesOf = ({ edges }: Graph, line: Line, kind: Edge["kind"]): Line[] =>
@@ -63,3 +69,33 @@ export const forksOf = (graph: Graph, line: Line): Line[] => [
   ...sourcesOf(graph, line, "forked"),
   ...targetsOf(graph, line, "forked"),
 ];
+
+/** The lines of the same name whose data comes from `line`, or that have replaced it, through any number of restores. */
+export function restoresOf(graph: Graph, line: Line): Line[] {
+  const found = new Set([line]);
+  // A set's iterator also visits what is added meanwhile.
+  for (const from of found) {
+    for (const kind of ["restored", "replaced"] as const)
+      for (const to of targetsOf(graph, from, kind)) found.add(to);
+  }
+  return graph.lines.filter((it) => it !== line && found.has(it));
+}
+
+/** The lines that the cluster of `line` has stored under other names. */
+export const namesakesOf = ({ edges }: Graph, line: Line): Line[] =>
+  unique(
+    edges
+      .filter(({ kind, from, to }) => kind === "continued" && (from === line || to === line))
+      .map(({ from, to }) => (from === line ? to : from)),
+  );
+
+/** The lines that began and ended beside `line`, and have only log left. The user has deleted their backups, or they had none. */
+export const abandonedBeside = ({ lines }: Graph, line: Line): Line[] =>
+  lines.filter(
+    (it) =>
+      it.since > line.since &&
+      it.backups.length === 0 &&
+      it.histories.every(({ bases, hasDamagedBase }) => bases.length === 0 && !hasDamagedBase) &&
+      hasGoneOn(line, it) &&
+      lastMsOf(it) < lastMsOf(line),
+  );

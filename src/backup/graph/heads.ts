@@ -3,7 +3,7 @@
 import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";
 import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
-import { forksOf } from "./graph.ts";
+import { forksOf, sourcesOf } from "./graph.ts";
 import { areOneFamily, hasGoneOn, hasLog, hasSavedSince } from "./lines.ts";
 import { followsById, liveLogs, type Standing, standingOf } from "./logs.ts";
 import type { SelectedStates } from "./selection.ts";
@@ -31,7 +31,7 @@ export type Flaw = "Unverified" | "SafetyBackup" | "LacksWrites";
 export function headsOf(graph: Graph, selection: SelectedStates): Tip[] {
   const offered = offersOf(graph, selection);
   const lines = [...offered.keys()];
-  const contenders = lines.filter((it) => !lines.some((later) => wasChosenOver(later, it)));
+  const contenders = lines.filter((it) => !lines.some((later) => wasChosenOver(graph, later, it)));
   const logs = contenders.flatMap((line) =>
     liveLogs(historiesAround(graph, selection, line))
       .filter((it) => line.histories.includes(it))
@@ -101,11 +101,11 @@ function offersOf(graph: Graph, selection: SelectedStates): Map<Line, Manifest[]
 /** Whether a user has restored the line from this storage, and has thereby picked one of its clusters. */
 const isUsersChoice = ({ record }: Line): boolean => record?.parent !== undefined;
 
-/** The user's choice supersedes an unrelated cluster that has stored nothing since. */
-const wasChosenOver = (later: Line, earlier: Line): boolean =>
+/** A restored cluster supersedes one of another family that has stored nothing since, if it was chosen here or has replaced that. */
+const wasChosenOver = (graph: Graph, later: Line, earlier: Line): boolean =>
   later.since > earlier.since &&
   !areOneFamily(later, earlier) &&
-  isUsersChoice(later) &&
+  (isUsersChoice(later) || sourcesOf(graph, later, "replaced").includes(earlier)) &&
   !hasGoneOn(earlier, later);
 
 /** Whether clients may have used either line, as far as their backups show. */

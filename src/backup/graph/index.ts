@@ -6,7 +6,7 @@ export * from "./heads.ts";
 export { lineOfLineage } from "./inferred/lines.ts";
 export * from "./invariants.ts";
 export * from "./kinship.ts";
-export { areOneFamily, hasGoneOn } from "./lines.ts";
+export { areOneFamily, hasGoneOn, lastMsOf } from "./lines.ts";
 export * from "./logs.ts";
 export * from "./parents.ts";
 export * from "./selection.ts";

@@ -7,10 +7,12 @@ import type { Graph, Line } from "./types.ts";
 /** A sentence about the first invariant that the own name breaks. Undefined if all hold. */
 export function brokenInvariant(graph: Graph): string | undefined {
   for (const line of graph.lines) {
-    const where = `The line ${line.id} in ${line.prefix}`;
+    const broken = (how: string): string =>
+      `The records of the backups with the ID ${line.id} contradict each other: ${how}. ` +
+      `Retention deletes nothing in ${line.prefix} until you delete those backups.`;
     const ids = firmIdsOf(line);
-    if (ids.length > 1) return `${where} has the data of several clusters: ${ids.join(", ")}.`;
-    if (ancestorsOf(graph, line).has(line)) return `${where} is recorded as its own ancestor.`;
+    if (ids.length > 1) return broken(`they have the data of ${ids.join(" and ")}`);
+    if (ancestorsOf(graph, line).has(line)) return broken("their cluster is its own ancestor");
   }
   return undefined;
 }

@@ -2,6 +2,7 @@
 
 import type { ArchivedHistory, HistoryRecord } from "../archive/index.ts";
 import type { DataIdentity, Manifest } from "../types.ts";
+import { looksAlike } from "./inferred/edges.ts";
 import { sharesPastWithoutId } from "./inferred/shared-past.ts";
 import { linesIn } from "./lines.ts";
 import { ancestryOf, shareBase } from "./logs.ts";
@@ -33,6 +34,7 @@ export function relativeTest(
     ]);
     return (
       theirs.some((it) => refs.has(it)) ||
+      lines.some(({ newest }) => looksAlike(sample, newest)) ||
       ancestors.has(sample.lineage) ||
       (sample.ancestors ?? []).some((it) => lineages.has(it))
     );

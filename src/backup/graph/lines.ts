@@ -6,7 +6,7 @@ import type { Manifest } from "../types.ts";
 import { linkedLineages } from "./inferred/families.ts";
 import { unrecordedLines } from "./inferred/lines.ts";
 import { growthOf } from "./logs.ts";
-import { beginMsOf, isBackup, isHistory, unique } from "./states.ts";
+import { beginMsOf, endMsOf, isBackup, isHistory, unique } from "./states.ts";
 import type { Folder, Line } from "./types.ts";
 
 /** In the order in which they began. */
@@ -52,6 +52,10 @@ export const areOneFamily = (a: Line, b: Line): boolean =>
 /** Whether any time of it can be restored from the log. */
 export const hasLog = ({ histories }: Line): boolean =>
   histories.some(({ stretches }) => stretches.length > 0);
+
+/** The time of its newest data. */
+export const lastMsOf = ({ states }: Line): number =>
+  states.reduce((most, it) => Math.max(most, endMsOf(it)), 0);
 
 /** A member without a quorum takes no writes, so its backup is no sign of life. */
 export const hasSavedSince = (earlier: Line, later: Line): boolean =>

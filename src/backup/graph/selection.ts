@@ -3,13 +3,17 @@
 import { type ArchivedHistory, manifestsOf } from "../archive/index.ts";
 import { ancestorsMax, newestFirst } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
+import { defaultCommandOf } from "./default-schedule.ts";
+import { lineOf, sourcesOf } from "./graph.ts";
 import { linkedLineages, splitsIn } from "./inferred/families.ts";
+import { hasGoneOn } from "./lines.ts";
 import type { Graph, Labels, Line, StoredState } from "./types.ts";
 
 /** As `--schedule` and `--lineage`. */
 export interface Narrowing {
   readonly schedule?: string | undefined;
   readonly lineage?: string | undefined;
+  readonly ancestors?: readonly string[];
 }
 
 export interface SelectedStates extends Pick<Narrowing, "schedule"> {
@@ -18,15 +22,46 @@ export interface SelectedStates extends Pick<Narrowing, "schedule"> {
   readonly states: ReadonlySet<StoredState>;
 }
 
-/** What a command that reads is about. */
-export function select(graph: Graph, { schedule, lineage }: Narrowing): SelectedStates {
-  const labelled = lineage === undefined ? graph.lines : linesOfFamily(graph.lines, { lineage });
-  const isScheduled = (it: StoredState): boolean => (schedule ?? it.schedule) === it.schedule;
-  return {
-    schedule,
-    lines: labelled.filter(({ states }) => states.some(isScheduled)),
-    states: new Set(labelled.flatMap(({ states }) => states.filter(isScheduled))),
-  };
+/**
+ * What a command that reads is about. The labels say where to begin, and the selection goes on through restores:
+ * to a cluster that has replaced a selected one under a new lineage, and to the default schedule of a restored cluster.
+ */
+export function select(graph: Graph, narrowing: Narrowing): SelectedStates {
+  const { schedule, lineage, ancestors = [] } = narrowing;
+  const heirs = new Set(schedule === undefined ? [] : heirsOfSchedule(graph, schedule));
+  const labelled = new Set(
+    lineage === undefined ? graph.lines : linesOfFamily(graph.lines, { lineage, ancestors }),
+  );
+  // A set's iterator also visits what is added meanwhile.
+  for (const line of labelled) {
+    for (const later of graph.lines)
+      if (standsFor(graph, later, line) && !hasGoneOn(line, later)) labelled.add(later);
+  }
+  const isScheduled = (state: StoredState): boolean =>
+    (schedule ?? state.schedule) === state.schedule || heirs.has(state);
+  const lines = graph.lines.filter((it) => labelled.has(it) && it.states.some(isScheduled));
+  return { schedule, lines, states: new Set(lines.flatMap((it) => it.states.filter(isScheduled))) };
+}
+
+/** The family misses a line with a new lineage, and one whose parent has since saved without a quorum. */
+const standsFor = (graph: Graph, later: Line, earlier: Line): boolean =>
+  later.record?.parent === earlier.id || sourcesOf(graph, later, "replaced").includes(earlier);
+
+/**
+ * A default schedule is named after its lineage, so a cluster that is restored on new machines gets another.
+ * These are the objects of such clusters. A drill is left out once the schedule's own cluster has gone on.
+ */
+function heirsOfSchedule({ lines }: Graph, schedule: string): StoredState[] {
+  return lines.flatMap((line) =>
+    line.states.filter((state) => {
+      const command = defaultCommandOf(state);
+      const isOfSchedule = (lineage: string): boolean =>
+        command !== undefined && defaultCommandOf({ lineage, schedule }) === command;
+      const ancestor = state.ancestors?.find(isOfSchedule);
+      if (ancestor === undefined) return false;
+      return !lines.some((it) => it.lineages.includes(ancestor) && hasGoneOn(it, line));
+    }),
+  );
 }
 
 export const linesOfFamily = (
@@ -47,6 +82,19 @@ export function historiesOfFamily(
   return graph.own.contents.histories.filter(
     ({ lineage, schedule }) => family.has(lineage) && (labels.schedule ?? schedule) === schedule,
   );
+}
+
+/** The backups that no retention of this backup's cluster will delete, whatever its schedule and rules. */
+export function unprunedBy(graph: Graph, backup: Manifest): ReadonlySet<Manifest> {
+  const own = lineOf(graph, backup);
+  const replaced = sourcesOf(graph, own, "replaced");
+  const family = familyOf(graph, backup);
+  const stays = (line: Line, { lineage, origin }: Manifest): boolean => {
+    // Another program may save the running cluster under its own lineage, and prune that.
+    if (line === own) return !family.has(lineage) && origin?.line === undefined;
+    return !replaced.includes(line) || !family.has(lineage);
+  };
+  return new Set(graph.lines.flatMap((line) => line.backups.filter((it) => stays(line, it))));
 }
 
 /** The backups that show where a family has split. Without them, the two clusters would prune each other again. */

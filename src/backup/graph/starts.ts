@@ -2,7 +2,7 @@
 
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import { lineageRef, parentsOf } from "./parents.ts";
-import { isBackup, unique } from "./states.ts";
+import { clusterIdOf, isBackup, unique } from "./states.ts";
 import type { Line, StoredState } from "./types.ts";
 
 /** An object with which a cluster began to store, as far as retention has left it. */
@@ -11,16 +11,19 @@ export interface Start {
   readonly state: StoredState;
 }
 
-/** Every history, and the oldest backup of each cluster that has none. `lines` are those of one folder. */
+/** Every history, and the oldest backup of each cluster that has none, oldest first. `lines` are those of one folder. */
 export function startsIn(lines: readonly Line[]): Start[] {
   const logs = lines.flatMap((line) => line.histories.map((state) => ({ line, state })));
-  const archived = new Set(logs.map(({ state }) => state.clusterID));
+  // A restore with an old token repeats a cluster ID. But older releases have recorded nothing better.
+  const clusterOf = ({ line, state }: Start): string =>
+    line.isInferred ? clusterIdOf(state) : line.id;
+  const archived = new Set(logs.map(clusterOf));
   const backups = lines
     .flatMap((line) => line.backups.map((state) => ({ line, state })))
-    .filter(({ state }) => !archived.has(state.cluster.clusterID))
+    .filter((it) => !archived.has(clusterOf(it)))
     .sort((a, b) => newestFirst(a.state, b.state));
-  const oldest = new Map(backups.map((it) => [it.state.cluster.clusterID, it]));
-  return [...oldest.values(), ...logs.sort((a, b) => sequenceOf(a.state) - sequenceOf(b.state))];
+  const oldest = new Map(backups.map((it) => [clusterOf(it), it]));
+  return [...oldest.values(), ...logs].sort((a, b) => sequenceOf(a.state) - sequenceOf(b.state));
 }
 
 /** What a cluster that was made from this object has among its parents. */

@@ -1,6 +1,6 @@
 /** What backups and histories have in common. Does no I/O. */
 
-import { type ArchivedHistory, endOf } from "../archive/index.ts";
+import { type ArchivedHistory, endOf, type HistoryRecord } from "../archive/index.ts";
 import type { Manifest } from "../types.ts";
 import type { StoredState } from "./types.ts";
 
@@ -8,8 +8,8 @@ export const isBackup = (state: StoredState): state is Manifest => "key" in stat
 
 export const isHistory = (state: StoredState): state is ArchivedHistory => !isBackup(state);
 
-export const clusterIdOf = (state: StoredState): string =>
-  isBackup(state) ? state.cluster.clusterID : state.clusterID;
+export const clusterIdOf = (state: StoredState | HistoryRecord): string =>
+  "key" in state ? state.cluster.clusterID : state.clusterID;
 
 /** By its writer's clock. */
 export const beginMsOf = (state: StoredState): number =>

@@ -38,8 +38,8 @@ export const nameOf = ({ prefix }: Pick<Folder, "prefix">): string => prefix.sli
 export function childrenOf(graph: Graph, newest: StoredState, takeover?: HandoverNote): Child[] {
   const restores = graph.edges.filter((it) => isRestoreFrom(graph, newest, it));
   return graph.relatives.flatMap((relative) => {
-    const starts = restores.filter(({ to }) => to.prefix === relative.prefix).map((it) => it.start);
-    const last = starts.at(-1);
+    const starts = restores.filter(({ to }) => to.prefix === relative.prefix);
+    const last = starts.toSorted((a, b) => sequenceOf(a.start) - sequenceOf(b.start)).at(-1);
     if (last === undefined) return [];
     const backups = manifestsOf(relative.contents).sort(newestFirst);
     const ends = [
@@ -54,10 +54,10 @@ export function childrenOf(graph: Graph, newest: StoredState, takeover?: Handove
       beginMs,
       endMs,
       revision: ends.reduce((most, it) => Math.max(most, it.revision), 0),
-      lastBackup: backups.find((it) => sequenceOf(it) >= sequenceOf(last)),
+      lastBackup: backups.find((it) => sequenceOf(it) >= sequenceOf(last.start)),
       isSuccessor:
         nameOf(relative) === takeover?.standby ||
-        starts.some((start) => !hasGoneOnBeside(graph, newest, start, hasOutlived)),
+        starts.some((edge) => !hasGoneOnBeside(graph, newest, edge, hasOutlived)),
       hasOutlived,
     };
   });
@@ -67,33 +67,44 @@ function isRestoreFrom({ own }: Graph, newest: StoredState, edge: Edge): boolean
   const { kind, from, to, start } = edge;
   if (kind !== "restored" || from.prefix !== own.prefix) return false;
   if (edge.isInferred && !start.ancestors?.includes(newest.lineage)) return false;
-  // After a fail-back, the newest state itself comes from that child.
-  return !overlap(refsTo({ line: to, state: start }), parentsOf(newest));
+  // After a fail-back, the newest state itself comes from that child. A later cluster may reuse its lineage.
+  const id = start.origin?.identity?.isLate ? undefined : start.origin?.identity?.id;
+  const refs = id !== undefined && isBackup(start) ? [id] : refsTo({ line: to, state: start });
+  return !overlap(refs, parentsOf(newest));
 }
 
-/** When the cluster began to store. Retention may have deleted its first backup. */
-const startMsOf = (start: StoredState): number =>
-  (isBackup(start) ? start.origin?.firstMs : undefined) ?? beginMsOf(start);
+/** When the child began to store. Retention may have deleted its first backup. */
+function startMsOf({ to, start }: Edge): number {
+  const beginMs = beginMsOf(start);
+  if (!isBackup(start)) return beginMs;
+  // `firstMs` goes by the cluster ID, which a restore with an old token repeats.
+  const firstMs = Math.max(start.origin?.firstMs ?? beginMs, to.record?.since ?? 0);
+  return Math.min(firstMs, beginMs);
+}
 
-/** Whether the source has stored anything since a child began with `start`. */
+/** Whether the source has stored anything since the child began. */
 function hasGoneOnBeside(
   { own }: Graph,
   source: StoredState,
-  start: StoredState,
+  edge: Edge,
   isOutlived: boolean,
 ): boolean {
-  if (isBackup(source)) return endMsOf(source) > startMsOf(start);
+  const { start } = edge;
+  if (isBackup(source)) return endMsOf(source) > startMsOf(edge);
   const was = recordedEnd(start.origin, source.id);
   // A child that has seen only the source's earlier histories is older than this one.
   if (was === undefined && own.contents.histories.some(({ id }) => recordedEnd(start.origin, id)))
     return true;
   // After a planned move, the old side often runs idle for a while before it is stopped.
   if (isOutlived && was?.revision === endOf(source).revision) return false;
-  return growthOf(source, was, startMsOf(start)) === "Grown";
+  return growthOf(source, was, startMsOf(edge)) === "Grown";
 }
 
+export const wasArchived = ({ lines }: Graph): boolean =>
+  lines.some(({ states }) => states.some((it) => !isBackup(it) || it.archive !== undefined));
+
 /** The histories that archive the log which this state is a part of. */
-export const historiesOfLog = ({ own }: Graph, state: StoredState): readonly string[] =>
+const historiesOfLog = ({ own }: Graph, state: StoredState): readonly string[] =>
   isBackup(state)
     ? (state.archive?.histories ?? [])
     : own.contents.histories.filter((it) => isSameLog(it, state)).map(({ id }) => id);

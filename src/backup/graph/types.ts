@@ -58,7 +58,7 @@ export type Edge = {
   /** No recorded ID proves it. */
   readonly isInferred: boolean;
 } & (
-  | { readonly kind: "restored" | "forked" | "replaced" }
+  | { readonly kind: "continued" | "restored" | "forked" | "replaced" }
   | { readonly kind: "promoted" | "handedOver"; readonly point: PromotionPoint }
 );
 

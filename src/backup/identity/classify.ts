@@ -1,6 +1,6 @@
 /** Says why a running cluster continues no stored line (../graph/DESIGN.md#what-a-save-records). Does no I/O. */
 
-import { type Line, lineageRef } from "../graph/index.ts";
+import { type Line, lineageRef, overlap } from "../graph/index.ts";
 import { hasItsId, isHeld, numberOf, type RunningCluster } from "./running.ts";
 
 export type Beginning =
@@ -10,6 +10,8 @@ export type Beginning =
   | { readonly kind: "Returned"; readonly successor: Line }
   /** Without `parent`, the data comes from a snapshot that this name does not have. */
   | { readonly kind: "Restored"; readonly parent: Line | undefined; readonly isHandedOver: boolean }
+  /** It was probably restored from `parent`, or in its place. */
+  | { readonly kind: "ProbablyRestored"; readonly parent: Line }
   /** A first start, or an emptied disk. */
   | { readonly kind: "New" };
 
@@ -18,6 +20,8 @@ export interface RestoreFacts {
   readonly parent: Line | undefined;
   /** The cluster has taken over from its parent by a handover. */
   readonly isHandedOver: boolean;
+  /** Set only without `parent`. */
+  readonly guessed?: Line | undefined;
 }
 
 export function classify(
@@ -30,8 +34,10 @@ export function classify(
   if (originals.length > 0) return { kind: "Forked", originals };
   const successor = lines.find((it) => comesAfter(it, own));
   if (successor !== undefined) return { kind: "Returned", successor };
-  if (source.parent !== undefined || own.identity?.parentRevision !== undefined)
-    return { kind: "Restored", ...source };
+  const { parent, isHandedOver, guessed } = source;
+  if (guessed !== undefined) return { kind: "ProbablyRestored", parent: guessed };
+  if (parent !== undefined || own.identity?.parentRevision !== undefined)
+    return { kind: "Restored", parent, isHandedOver };
   return { kind: "New" };
 }
 
@@ -46,17 +52,28 @@ export function namedParent(own: RunningCluster, lines: readonly Line[]): Line |
   const { parents = [], parentRevision = 0 } = own.identity ?? {};
   const hasRevision = (line: Line): boolean =>
     line.backups.some(({ revision }) => revision === parentRevision);
-  const refsTo = ({ ids, histories, lineages }: Line): string[] => [
-    ...ids,
-    ...histories.map(({ id }) => id),
-    ...lineages.map((it) => lineageRef(own.prefix, it)),
+  // If the members know their parent's ID, a lineage proves nothing, because an emptied cluster has it too.
+  // But an older tool may have stored the parent without its ID.
+  const isSource = ({ backups }: Line): boolean =>
+    backups.some((it) => it.revision === parentRevision && it.origin?.identity === undefined);
+  const refsTo = (line: Line): string[] => [
+    ...line.ids,
+    ...line.histories.map(({ id }) => id),
+    ...(parents.length === 0 || isSource(line) ? lineageRefsOf(line) : []),
   ];
   for (const ref of [...parents, ...own.past]) {
     const named = lines.filter((it) => refsTo(it).includes(ref));
     if (named.length > 0) return named.findLast(hasRevision) ?? named.at(-1);
   }
   // A snapshot without an ID tells etcdutl only its revision.
-  const isSource = ({ backups }: Line): boolean =>
-    backups.some((it) => it.revision === parentRevision && it.origin?.identity === undefined);
   return parents.length === 0 && parentRevision > 1 ? lines.findLast(isSource) : undefined;
 }
+
+const lineageRefsOf = ({ prefix, lineages }: Line): string[] =>
+  lineages.map((it) => lineageRef(prefix, it));
+
+/** The last line with the lineage of a backup that the members remember. */
+export const parentByLineage = (
+  { past }: RunningCluster,
+  lines: readonly Line[],
+): Line | undefined => lines.findLast((it) => overlap(lineageRefsOf(it), past));

@@ -20,11 +20,11 @@ import {
 } from "../graph/index.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
-import { classify, namedParent } from "./classify.ts";
+import { classify, namedParent, type RestoreFacts } from "./classify.ts";
 import { type AskedCluster, compare } from "./compare.ts";
 import { candidatesOf, continuedLine } from "./continued.ts";
 import { placesOf, suffixOf } from "./places.ts";
-import { parentWithoutId } from "./presumed-parent.ts";
+import { guessedParent, parentWithoutId, succeededInstead } from "./presumed-parent.ts";
 import { continuedRecord, newRecord, type OwnLine } from "./record.ts";
 import { hasItsId, type RunningCluster } from "./running.ts";
 
@@ -125,11 +125,24 @@ async function findLine(own: RunningCluster, whole: Graph, asked: AskedCluster):
   const continued =
     (await continuedLine(own, lines, (it, needsProof) => compare(own, it, asked, needsProof))) ??
     laggedLine(own, lines, asked);
-  if (continued !== undefined) return continuedRecord(graph, own, continued);
-  const parent = namedParent(own, lines) ?? (await parentWithoutId(own, lines, asked));
+  const succeeded = continued && (await succeededInstead(graph, own, continued, asked));
+  if (continued !== undefined && succeeded === undefined)
+    return continuedRecord(graph, own, continued);
+  const facts = succeeded
+    ? { parent: undefined, isHandedOver: false, guessed: succeeded }
+    : await restoreFactsOf(own, lines, asked);
   const since = begun?.since ?? nextSequence(graph.own.contents, asked.nowMs());
-  const isHandedOver = parent !== undefined && (await hasTakenOver(own, parent, asked));
-  return newRecord(graph, own, classify(own, lines, { parent, isHandedOver }), since);
+  return newRecord(graph, own, classify(own, lines, facts), since);
+}
+
+async function restoreFactsOf(
+  own: RunningCluster,
+  lines: readonly Line[],
+  asked: AskedCluster,
+): Promise<RestoreFacts> {
+  const parent = namedParent(own, lines) ?? (await parentWithoutId(own, lines, asked));
+  if (parent !== undefined) return { parent, isHandedOver: await hasTakenOver(own, parent, asked) };
+  return { parent, isHandedOver: false, guessed: await guessedParent(own, lines, asked) };
 }
 
 /** A member without a quorum may only lag, so it contradicts no line. */

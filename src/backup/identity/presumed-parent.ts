@@ -1,38 +1,120 @@
-/** Finds what a cluster was restored from without an ID. etcd and older releases record no parent. */
+/** Finds what a cluster was restored from where no ID tells. etcd and older releases record no parent. */
 
-import { sequenceOf } from "../catalog/manifests.ts";
-import { clusterIdOf, type Line, linesOfFamily } from "../graph/index.ts";
+import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
+import {
+  clusterIdOf,
+  type Graph,
+  hasGoneOn,
+  type Line,
+  linesOfFamily,
+  restoresOf,
+} from "../graph/index.ts";
+import type { Manifest } from "../types.ts";
+import { parentByLineage } from "./classify.ts";
 import type { AskedCluster } from "./compare.ts";
 import { compareHashes } from "./hashes.ts";
-import { isAtItsPlace, type RunningCluster } from "./running.ts";
+import { isAtItsPlace, isHeld, type RunningCluster } from "./running.ts";
 
 /** An entry adds one revision at most, so only a restore gives this lead. A member reports both numbers a moment apart. */
 const bumpMin = 100_000;
+/** Each makes the member read all of its data. */
+const hashesMax = 3;
 
-/** Unless its restore has compacted, the cluster still has the hash of the backup. */
+/** Unless its restore has compacted, the cluster still has the hash of the backup. Retention may rely on the result. */
 export async function parentWithoutId(
   own: RunningCluster,
   lines: readonly Line[],
-  { client, member, signal }: AskedCluster,
+  asked: AskedCluster,
 ): Promise<Line | undefined> {
   if (own.identity !== undefined) return undefined;
+  const { member } = asked;
   const lasts = lines.flatMap(
     ({ backups }) => backups.findLast(({ revision }) => revision <= member.revision) ?? [],
   );
-  const restored = lasts.filter((it) => clusterIdOf(it) !== own.clusterID);
-  for (const backup of restored.reverse().slice(0, 3)) {
-    if ((await compareHashes(client, member.endpoint, backup, signal)) === "Same")
-      return lines.find(({ backups }) => backups.includes(backup));
-  }
-  return member.revision - member.applied >= bumpMin ? presumedParent(own, lines) : undefined;
-}
-
-function presumedParent(own: RunningCluster, lines: readonly Line[]): Line | undefined {
+  const ofOthers = lasts.filter((it) => clusterIdOf(it) !== own.clusterID).reverse();
+  const byHash = await lineWithHash(lines, ofOthers, asked);
+  if (byHash !== undefined || member.revision - member.applied < bumpMin) return byHash;
   // A copied disk or a folder that was put back has the bump of its original.
   if (lines.some(({ newest }) => clusterIdOf(newest) === own.clusterID)) return undefined;
-  const named = own.given && linesOfFamily(lines, own.given);
-  const byLastUse = (named ?? lines).toSorted(
-    (a, b) => sequenceOf(a.newest) - sequenceOf(b.newest),
-  );
-  return byLastUse.findLast((it) => isAtItsPlace(own, it)) ?? (named && byLastUse.at(-1));
+  if (own.given === undefined) return lastAtItsPlace(own, lines);
+  const labelled = linesOfFamily(lines, own.given);
+  return lastAtItsPlace(own, labelled) ?? byLastUse(labelled).at(-1);
 }
+
+/**
+ * The line that a restored cluster has probably succeeded, where nothing proves its parent. That is the last
+ * line at its place, or else the last one whose revision it has reached. The guess only guides restores.
+ */
+export async function guessedParent(
+  own: RunningCluster,
+  lines: readonly Line[],
+  asked: AskedCluster,
+): Promise<Line | undefined> {
+  // A given lineage says by itself which lines the cluster stands for.
+  if (own.given !== undefined) return undefined;
+  // The members know their parent's ID, and the storage lacks that. It may have been an emptied cluster.
+  if (own.identity?.parents !== undefined) return parentByLineage(own, lines);
+  const { member } = asked;
+  const revision = own.identity?.parentRevision ?? member.revision;
+  const reached = lines.filter(({ backups }) => (backups.at(-1)?.revision ?? 0) <= revision);
+  if (wasRestored(own, asked)) return lastAtItsPlace(own, lines) ?? byLastUse(reached).at(-1);
+  if (own.identity !== undefined) return undefined;
+  // With its old token, a restored etcd has its old cluster ID.
+  const earlier = lines
+    .flatMap(({ backups }) => backups)
+    .filter((it) => clusterIdOf(it) === own.clusterID && it.revision <= member.revision)
+    .sort(newestFirst);
+  const source = await lineWithHash(lines, earlier, asked);
+  return source && (lastAtItsPlace(own, lines) ?? source);
+}
+
+function wasRestored({ identity }: RunningCluster, { member }: AskedCluster): boolean {
+  if (identity !== undefined && !identity.isLate) return identity.parentRevision !== undefined;
+  // An entry adds one revision at most, and the first entries of a cluster add none.
+  return member.revision > member.applied + 1;
+}
+
+/**
+ * A cluster without an ID that is restored with an old token passes for the earlier cluster with that token.
+ * Gives the later line that it has really succeeded, if `earlier` was restored and has been silent since.
+ */
+export async function succeededInstead(
+  graph: Graph,
+  own: RunningCluster,
+  earlier: Line,
+  asked: AskedCluster,
+): Promise<Line | undefined> {
+  const { member } = asked;
+  const isKnown = own.identity !== undefined || isHeld(own, earlier);
+  if (isKnown || own.given !== undefined || member.possiblyStale) return undefined;
+  const later = restoresOf(graph, earlier).filter((it) => !hasGoneOn(earlier, it));
+  const here = lastAtItsPlace(own, later);
+  const last = byLastUse(later).at(-1);
+  if (here !== undefined || last === undefined) return here;
+  const revision = earlier.backups.at(-1)?.revision ?? 0;
+  // Its own log is too short for all the revisions since the earlier cluster's last backup.
+  if (member.revision - revision > member.applied + 1) return last;
+  const beyond = last.backups.filter(
+    (it) => revision < it.revision && it.revision <= member.revision,
+  );
+  return await lineWithHash([last], beyond.slice(-1), asked);
+}
+
+/** The line of the first of these backups whose hash the cluster has. */
+async function lineWithHash(
+  lines: readonly Line[],
+  backups: readonly Manifest[],
+  { client, member, signal }: AskedCluster,
+): Promise<Line | undefined> {
+  for (const backup of backups.slice(0, hashesMax)) {
+    if ((await compareHashes(client, member.endpoint, backup, signal)) === "Same")
+      return lines.find((it) => it.backups.includes(backup));
+  }
+  return undefined;
+}
+
+const byLastUse = (lines: readonly Line[]): Line[] =>
+  lines.toSorted((a, b) => sequenceOf(a.newest) - sequenceOf(b.newest));
+
+const lastAtItsPlace = (own: RunningCluster, lines: readonly Line[]): Line | undefined =>
+  byLastUse(lines).findLast((it) => isAtItsPlace(own, it));

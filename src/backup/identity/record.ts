@@ -49,7 +49,9 @@ const replacedIds = (graph: Graph, line: Line): readonly string[] =>
 function defaultLabelsOf({ clusterID }: RunningCluster, { states, newest }: Line): Labels {
   const isDefault = ({ lineage, schedule }: StoredState): boolean =>
     lineage.startsWith(clusterID) || schedule?.endsWith(lineage) === true;
-  return states.findLast(isDefault) ?? newest;
+  // A tool that was rolled back has begun a lineage of its own.
+  const recorded = states.findLast((it) => it.origin?.line !== undefined && isDefault(it));
+  return recorded ?? states.findLast(isDefault) ?? newest;
 }
 
 /** What a new line has to do with the stored ones. */
@@ -87,12 +89,15 @@ function relationsOf(
       return { since, kin: beginning.originals.find((it) => isAtItsPlace(own, it)) };
     case "Returned":
       return { since: beginning.successor.since - 1 };
+    case "ProbablyRestored":
+      // A recorded parent would let a later restore replace this line as its sibling. A guess deletes nothing.
+      return { since, kin: beginning.parent };
     case "Restored": {
       const { parent } = beginning;
       // A lineage of its own says that a copy is not meant to stand for its parent.
       const standsForParent =
         own.given === undefined ||
-        (parent !== undefined && namesakesOf(graph, own).includes(parent));
+        (parent !== undefined && labelledLines(graph, own).includes(parent));
       return {
         since,
         parent: standsForParent ? parent : undefined,
@@ -122,10 +127,10 @@ function replacedByRestore(
   const relatives = relativesOf(graph, own, parent).filter(
     (it) => (it === parent && isHandedOver) || ranHere(graph, own, it),
   );
-  const namesake = namesakesOf(graph, own)
+  const labelled = labelledLines(graph, own)
     .slice(-1)
     .filter((it) => ranHere(graph, own, it) && isMeantFor(own, parent, it));
-  return [...relatives, ...namesake].flatMap((it) => [it, ...replacedBy(graph, it)]);
+  return [...relatives, ...labelled].flatMap((it) => [it, ...replacedBy(graph, it)]);
 }
 
 /** The parent, and then the lines that share an ancestor with the cluster, newest first. */
@@ -138,13 +143,15 @@ function relativesOf({ lines }: Graph, own: RunningCluster, parent: Line | undef
 }
 
 /** The lines that `--lineage` means. */
-const namesakesOf = ({ lines }: Graph, { given }: RunningCluster): Line[] =>
+const labelledLines = ({ lines }: Graph, { given }: RunningCluster): Line[] =>
   given === undefined ? [] : linesOfFamily(lines, given);
 
 /** If the line records no place, its label stands for the place. */
 function ranHere(graph: Graph, own: RunningCluster, line: Line): boolean {
   if (line.places.length > 0) return isAtItsPlace(own, line);
-  return own.given === undefined ? hasItsLabel(own, line) : namesakesOf(graph, own).includes(line);
+  return own.given === undefined
+    ? hasItsLabel(own, line)
+    : labelledLines(graph, own).includes(line);
 }
 
 /**

@@ -8,7 +8,7 @@ import {
   type StoredBackup,
   visibleDamage,
 } from "../catalog/catalog.ts";
-import { ambiguityIn } from "../choice/choose.ts";
+import { outlookOf } from "../choice/outlook.ts";
 import { timeLineOf } from "../choice/time-line.ts";
 import { graphOf, historiesOfFamily } from "../graph/index.ts";
 import type { Job } from "../job.ts";
@@ -45,7 +45,7 @@ export async function listStorage(
 async function listArchives(
   prefixes: ReadonlySet<string>,
   stored: readonly StoredBackup[],
-  { destination, logger }: Job,
+  { destination, logger, nowMs }: Job,
 ): Promise<ListedArchive[]> {
   const archives: ListedArchive[] = [];
   for (const prefix of prefixes) {
@@ -56,7 +56,10 @@ async function listArchives(
     for (const { key, format } of catalog.newer)
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
     const graph = graphOf({ prefix, contents: catalog });
-    const problem = ambiguityIn(graph);
+    const { warning: problem } = outlookOf(
+      { graph, uri: destination.uri, nowMs: nowMs() },
+      undefined,
+    );
     if (problem) logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem });
     for (let left = catalog.histories; left.length > 0; ) {
       const { lineage } = left.at(-1) as (typeof left)[number];

@@ -6,6 +6,7 @@ import {
   byEnd,
   checkFit,
   dueMsOf,
+  type HandoverNote,
   lastTakeovers,
   readArchive,
   withStretches,
@@ -20,10 +21,10 @@ import {
   childrenOf,
   type Graph,
   graphOf,
-  historiesOfLog,
   isHistory,
   isSameLog,
   nameOf,
+  wasArchived,
 } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { baseName, clusterPrefix } from "../object-keys.ts";
@@ -146,25 +147,18 @@ async function withoutSuccessor(
   // An idle source shows only with its next segment that it has gone on.
   const hasGrown = seemsTakenOver && isHistory(newest) && (await growsAgain(store, [newest], job));
   const found = hasGrown ? await reread() : first;
-  const own = sides.length === 0 ? await withTakeovers(store, found) : found.graph.own;
+  const takeovers = sides.length === 0 ? await readTakeovers(store, found.graph) : [];
   const warnings = [
     ...found.warnings,
-    ...aboutOtherNames(graphOf(own, others), found, job.nowMs()),
+    ...aboutOtherNames(graphOf({ ...found.graph.own, takeovers }, others), found, job.nowMs()),
     ...(relatives.warning ? [relatives.warning] : []),
   ];
   return { ...found, relatives, warnings };
 }
 
 /** Only an archived cluster can hand over, so others cost no request. */
-async function withTakeovers(
-  place: ArchivePlace,
-  found: ChosenState & Pick<FoundTarget, "graph">,
-): Promise<Graph["own"]> {
-  const { graph } = found;
-  const newest = stateOf(found);
-  if (newest === undefined || historiesOfLog(graph, newest).length === 0) return graph.own;
-  return { ...graph.own, takeovers: await lastTakeovers(place) };
-}
+export const readTakeovers = async (place: ArchivePlace, graph: Graph): Promise<HandoverNote[]> =>
+  wasArchived(graph) ? await lastTakeovers(place) : [];
 
 /** Leaves out the first bases that are unfit, or for another key. Rejects if none is left. */
 async function fitting(store: ArchiveStore, resolved: ResolvedTarget): Promise<ResolvedTarget> {

@@ -10,11 +10,12 @@ import {
 import { timeOfBase } from "../archive/history-record.ts";
 import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.ts";
 import { isOf } from "../errors.ts";
-import { graphOf, historiesOfFamily, type Labels } from "../graph/index.ts";
+import { type Graph, graphOf, historiesOfFamily, type Labels } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 import { provenNowMs } from "./age.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "./expiry.ts";
+import { abandonedLogs, type OwnMark, ownStates } from "./own.ts";
 
 /** Which backups and histories a schedule's retention is about. */
 export interface ChainScope extends Labels, Pick<ExpiryRules, "windowMs" | "lockMs"> {
@@ -34,30 +35,38 @@ const deletionsMax = 20_000;
 /** The archive of one scope. */
 export class Chains {
   readonly #destination: Destination;
-  readonly #scope: ChainScope;
+  readonly #scope: ChainScope & OwnMark;
+  readonly #graph: Graph;
+  /** The keys of the scope's backups. */
   readonly #own: ReadonlySet<string>;
+  /** The IDs of the histories that are other lines' to expire. */
   readonly #foreign: readonly string[];
   readonly #nowMs: number;
   /** Set at the first reading. Deleting bases must not change the ages between the two steps. */
   #rules: ExpiryRules | undefined;
 
-  /** `own` has the keys of the scope's backups, and `foreign` the histories of other lines. */
   constructor(
     destination: Destination,
-    scope: ChainScope,
-    { own, foreign }: Record<"own" | "foreign", readonly string[]>,
+    scope: ChainScope & OwnMark,
+    graph: Graph,
+    ours: readonly StoredBackup[],
     nowMs: number,
   ) {
     this.#destination = destination;
     this.#scope = scope;
-    this.#own = new Set(own);
-    this.#foreign = foreign;
+    this.#graph = graph;
+    this.#own = new Set(ours.map(({ key }) => key));
+    const states = ownStates(graph, scope, nowMs);
+    // Log without a base restores nothing, whoever has written it. A damaged base can be put back.
+    this.#foreign = graph.own.contents.histories
+      .filter((it) => !states.has(it) && (it.bases.length > 0 || it.hasDamagedBase))
+      .map(({ id }) => id);
     this.#nowMs = nowMs;
   }
 
-  neededBases(all: ArchiveContents): ReadonlySet<string> {
-    if (all.histories.length === 0) return new Set();
-    const contents = this.#narrowed(all);
+  neededBases(): ReadonlySet<string> {
+    if (this.#graph.own.contents.histories.length === 0) return new Set();
+    const contents = this.#narrowed(this.#graph);
     return neededBases(contents, this.#rulesFor(contents));
   }
 
@@ -75,28 +84,38 @@ export class Chains {
     return this.#rules;
   }
 
-  /** Deletes the log that `left` cannot or need not restore. A lock ends the work on its history. */
+  /** Deletes the log that the backups which are left cannot or need not restore. A lock ends the work on its history. */
   async expire(
-    left: readonly StoredBackup[],
+    deleted: ReadonlySet<string>,
     isDone: (removal: Promise<void>) => Promise<boolean>,
   ): Promise<void> {
-    let budget = deletionsMax;
-    const contents = this.#narrowed(
-      await readArchive({ destination: this.#destination, prefix: this.#scope.prefix }, left),
+    const { prefix, contents: before } = this.#graph.own;
+    if (before.histories.length === 0) return;
+    const left = before.backups.filter(({ key }) => !deleted.has(key));
+    const after = await readArchive({ destination: this.#destination, prefix }, left);
+    const graph = graphOf({ prefix, contents: after });
+    const contents = this.#narrowed(graph);
+    const rules = this.#rulesFor(contents);
+    const abandoned = abandonedLogs(graph, this.#scope).filter(
+      (it) => !contents.histories.includes(it),
     );
-    for (const keys of expiredKeys(contents, this.#scope.prefix, this.#rulesFor(contents))) {
+    const expired = [
+      ...expiredKeys(contents, prefix, rules),
+      ...expiredKeys({ ...after, histories: abandoned }, prefix, { ...rules, windowMs: graceMs }),
+    ];
+    let budget = deletionsMax;
+    for (const keys of expired) {
       for (const key of keys) {
         if (budget-- <= 0 || !(await isDone(this.#destination.delete(key)))) break;
       }
     }
   }
 
-  #narrowed(all: ArchiveContents): ArchiveContents {
-    const graph = graphOf({ prefix: this.#scope.prefix, contents: all });
+  #narrowed(graph: Graph): ArchiveContents {
     const histories = historiesOfFamily(graph, this.#scope).filter(
       ({ id, schedule }) => schedule === this.#scope.schedule && !this.#foreign.includes(id),
     );
-    return { ...all, histories };
+    return { ...graph.own.contents, histories };
   }
 }
 

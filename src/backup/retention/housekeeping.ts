@@ -7,7 +7,8 @@ import { clusterPrefix } from "../object-keys.ts";
 import type { KeepingOptions } from "../options.ts";
 import type { Lock } from "../types.ts";
 import type { OwnMark } from "./own.ts";
-import { type PruneScope, prune } from "./prune.ts";
+import { prune } from "./prune.ts";
+import type { PruneScope } from "./survey.ts";
 
 const prefixOf = ({ cluster }: KeepingOptions): string =>
   clusterPrefix(cluster.namespace, cluster.name);

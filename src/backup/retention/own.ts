@@ -1,11 +1,14 @@
 /** Says whose backups a run of retention may delete (../graph/DESIGN.md#retention). Does no I/O. */
 
+import type { ArchivedHistory } from "../archive/index.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
+  abandonedBeside,
   beginMsOf,
   forksOf,
   type Graph,
   type Line,
+  lastMsOf,
   overlap,
   replacedBy,
   type StoredState,
@@ -25,6 +28,7 @@ type Run = OwnMark & { readonly lineage: string };
 
 /** By then, a cluster that only seemed replaced or moved has stored again, or is missed. */
 const graceMs = 7 * 86_400_000;
+const dayMs = 86_400_000;
 /** A Job that reaches its member on loopback may have another host name at each run. */
 const earlierPlacesMax = 2;
 
@@ -58,6 +62,22 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
     for (const backup of spared) states.delete(backup);
   }
   return states;
+}
+
+/**
+ * The log of a drill whose backups the user has deleted. It restores nothing, and its schedule has no run left
+ * to expire it. The run's own cluster must have outlived it by a day.
+ */
+export function abandonedLogs(graph: Graph, run: Run): ArchivedHistory[] {
+  const own = lineOfRun(graph, run);
+  // A backup without a readable manifest may be its base.
+  const isUnclear = graph.own.contents.backups.some(
+    ({ kind }) => kind === "unknown" || kind === "storing",
+  );
+  if (own === undefined || isUnclear) return [];
+  return abandonedBeside(graph, own)
+    .filter((it) => it.record !== undefined && lastMsOf(it) + dayMs < lastMsOf(own))
+    .flatMap(({ histories }) => histories);
 }
 
 /** Newest first. */

@@ -4,27 +4,28 @@ import { messageOf } from "../../lib/caught.ts";
 import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
-  isVerifying,
   readBackup,
-  recordsOf,
+  readCatalog,
   type StoredBackup,
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
+import { isSafetyBackup, newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
+import { aboutUnpruned, type Outlook, outlookOf } from "../choice/outlook.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
-import { familyOf, graphOf } from "../graph/index.ts";
+import { backupWithKey, graphOf, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
+import { checkRestore } from "../look-up/outlook.ts";
+import { storeOf } from "../look-up/target.ts";
 import type { CopyOptions } from "../options.ts";
+import { warningField } from "../report.ts";
 import { fetchStored } from "../restore/fetch.ts";
-import { lockFrom, retention, scopeOf, sweep } from "../retention/housekeeping.ts";
-import { ownStates } from "../retention/own.ts";
-import { intactOf, type PruneScope, survey } from "../retention/prune.ts";
-import { retain } from "../retention/retention.ts";
+import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
+import { followedIn, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
 import { assertDistinct } from "./distinct.ts";
 import { newerLeftOut } from "./left-out.ts";
 import { settle, takeBack } from "./publish.ts";
@@ -32,105 +33,115 @@ import { settle, takeBack } from "./publish.ts";
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
 export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobReport> {
   const nowMs = from.nowMs();
-  const scope = scopeOf(o, o.schedule);
-  const first = await survey(from.destination, scope, nowMs);
-  const found = [...finalAndSafety(first.all, scope), ...first.labelled];
-  if (found.length === 0) throw noneOf(o, first.all, from);
-  const sources = found
-    .filter((it) => it.failure === undefined)
-    .filter((it) => recordsOf(it, "manifest").length > 0 || !isVerifying(it.manifest, nowMs))
-    .map(({ manifest }) => manifest)
-    .filter(({ archive }) => archive?.extra === undefined)
-    .filter(({ encryption }) => encryption !== undefined || !o.onlyEncrypted);
-  const surveyCopies = () =>
-    survey(to.destination, scope, nowMs).catch(orNewFolder({ all: [], labelled: [] }));
-  const before = await surveyCopies();
-  await assertDistinct(found, before.all, from, to);
-  const isChecked = await passOnResults(
-    found,
-    [...finalAndSafety(before.all, scope), ...before.labelled],
-    to,
-  );
+  const { prefix } = storeOf(o, from);
+  const backups = await readCatalog(from.destination, prefix);
+  const first = graphOf({ prefix, contents: { ...noContents, backups } });
+  const selection = select(first, o);
+  const found = followedIn(first, selection, o);
+  if (found.length === 0) throw noneOf(o, backups, from);
+  const sources = found.filter((it) => mayBeCopied(it, o, nowMs)).map(({ manifest }) => manifest);
+  const readCopies = () => readCatalog(to.destination, prefix).catch(orNewFolder);
+  const before = await readCopies();
+  await assertDistinct(found, before, from, to);
+  const isChecked = await passOnResults(found, before, to);
   await sweep(o, to);
-  const { all, labelled } = isChecked ? await surveyCopies() : before;
-  const there = new Map(all.map((it) => [it.key, it]));
-  const missing = sources.filter(({ key }) => there.get(key)?.kind !== "manifest");
-  // Retention would delete the others at once, and the next run would copy them again.
-  const scheduled = [...intactOf(labelled), ...missing.filter((it) => !isFinalOrSafety(it))];
-  const backups = [...all, ...first.all.filter(({ key }) => there.get(key)?.kind !== "manifest")];
-  const own = ownStates(
-    graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } }),
-    scope,
-    nowMs,
+  const copies = isChecked ? await readCopies() : before;
+  const there = new Map(copies.map((it) => [it.key, it]));
+  const missing = found.filter(
+    (it) => sources.includes(it.manifest) && there.get(it.key)?.kind !== "manifest",
   );
-  const { dropped } = retain(
-    scheduled.filter((it) => own.has(it)),
-    o.retention ?? {},
-    nowMs,
-  );
+  const schedules = schedulesOf(o, first, sources);
+  const prune = async (): Promise<boolean> => {
+    let hasDeleted = false;
+    for (const it of schedules) hasDeleted = (await retention(it, to)) || hasDeleted;
+    return hasDeleted;
+  };
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
-  for (const manifest of missing.filter((it) => !dropped.includes(it)).sort(newestFirst)) {
-    const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
-    try {
-      await attempt().catch(async (error: unknown) => {
-        // Another run may be copying it too. The second attempt finds its object.
-        const isTaken = isOf(error, ["AlreadyExists"]);
-        if (!isTaken && !(isFull(error) && (await retention(o, to)))) throw error;
-        await attempt();
-      });
-      copied.count++;
-    } catch (error) {
-      if (!isChanged(error) && !isOf(error, ["ArtifactArchived", "AlreadyExists"])) throw error;
-      // The first storage's retention may have deleted it meanwhile.
-      if (!hasManifest(await readBackup(from.destination, manifest.key))) continue;
-      const advice = isChanged(error)
-        ? " A copy passes over a backup that a check has found damaged."
-        : "";
-      problems.push(new BackupError((error as BackupError).code, `${messageOf(error)}${advice}`));
-    }
+  for (const manifest of worthCopying(schedules, copies, missing, nowMs).sort(newestFirst)) {
+    const result = await copyOrExplain(o, manifest, from, to, prune);
+    if (result === "Copied") copied.count++;
+    else if (result !== "Gone") problems.push(result);
   }
-  await retention(o, to);
+  await prune();
   const summary = `Backups in ${to.destination.uri}: ${copied.count} copied, ${copied.present} there already`;
-  const figures = {
+  const figures = () => ({
     copied,
     ...(to.pruned && { pruned: to.pruned }),
     seconds: from.steps.seconds(),
-  };
+  });
   const [problem] = problems;
   if (problem !== undefined) {
     const message = `${summary}, ${problems.length} failed. ${problem.message}`;
-    return { outcome: "Failed", reason: problem.code, message, ...figures };
+    return { outcome: "Failed", reason: problem.code, message, ...figures() };
   }
-  const leftOut = newerLeftOut(o.schedule, first.all, all);
-  if (leftOut === undefined) return { outcome: "Succeeded", message: `${summary}.`, ...figures };
-  const message = `${summary}. ${leftOut.message}`;
-  return leftOut.hasStopped
-    ? { outcome: "Failed", reason: "InvalidConfig", message, ...figures }
-    : { outcome: "Succeeded", message, warning: leftOut.message, ...figures };
+  const leftOut = newerLeftOut(first, selection, new Set(there.keys()));
+  if (leftOut?.hasStopped) {
+    const message = `${summary}. ${leftOut.message}`;
+    return { outcome: "Failed", reason: "InvalidConfig", message, ...figures() };
+  }
+  const outlook = await outlookAfter(o, sources, to);
+  const warning = warningField([leftOut?.message, outlook.warning]);
+  return {
+    outcome: "Succeeded",
+    message: [`${summary}.`, warning.warning, outlook.remark].filter(Boolean).join(" "),
+    ...warning,
+    outlook: leftOut === undefined ? outlook.verdict : "Other",
+    ...figures(),
+  };
 }
 
-/** They belong to no schedule, so no retention deletes them in either storage. */
-function finalAndSafety(all: readonly StoredBackup[], scope: PruneScope): WholeBackup[] {
-  const whole = all.filter(hasManifest);
-  const family = familyOf(
-    graphOf({ prefix: scope.prefix, contents: { ...noContents, backups: all } }),
-    scope,
-  );
-  return whole
-    .filter(({ manifest }) => isFinalOrSafety(manifest) && family.has(manifest.lineage))
-    .filter((it) => !it.isForeign && visibleDamage(it) === undefined);
+/** `prune` makes room, and resolves to whether it has deleted anything. */
+async function copyOrExplain(
+  o: CopyOptions,
+  manifest: Manifest,
+  from: Job,
+  to: Job,
+  prune: () => Promise<boolean>,
+): Promise<"Copied" | "Gone" | BackupError> {
+  const attempt = () => from.steps.run("copy", () => copyOne(o, manifest, from, to));
+  try {
+    await attempt().catch(async (error: unknown) => {
+      // Another run may be copying it too. The second attempt finds its object.
+      const isTaken = isOf(error, ["AlreadyExists"]);
+      if (!isTaken && !(isFull(error) && (await prune()))) throw error;
+      await attempt();
+    });
+    return "Copied";
+  } catch (error) {
+    if (!isChanged(error) && !isOf(error, ["ArtifactArchived", "AlreadyExists"])) throw error;
+    // The first storage's retention may have deleted it meanwhile.
+    if (!hasManifest(await readBackup(from.destination, manifest.key))) return "Gone";
+    const advice = isChanged(error)
+      ? " A copy passes over a backup that a check has found damaged."
+      : "";
+    return new BackupError((error as BackupError).code, `${messageOf(error)}${advice}`);
+  }
+}
+
+/** A restore from the second storage should give the newest of the backups that may be copied. */
+function outlookAfter(o: CopyOptions, sources: readonly Manifest[], to: Job): Promise<Outlook> {
+  const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
+  const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
+  return checkRestore(storeOf(o, to), to, (written) => {
+    const backup = newest && backupWithKey(written.graph, newest.key);
+    const outlook = outlookOf(written, backup);
+    if (outlook.warning !== undefined)
+      return { ...outlook, warning: `This is about the second storage. ${outlook.warning}` };
+    return { ...outlook, ...(backup && aboutUnpruned(written, backup)) };
+  });
 }
 
 /** Records for the copies what later checks found in their sources. Resolves to whether there was any. */
 async function passOnResults(
   sources: readonly WholeBackup[],
-  copies: readonly WholeBackup[],
+  copies: readonly StoredBackup[],
   to: Job,
 ): Promise<boolean> {
   const sourceOf = new Map(sources.map((it) => [it.key, it]));
   let isAny = false;
-  for (const copy of copies) {
+  for (const copy of copies.filter(hasManifest)) {
+    if (copy.isForeign || visibleDamage(copy) !== undefined) continue;
     const source = sourceOf.get(copy.key);
     if (source?.manifest.sha256 !== copy.manifest.sha256 || copy.failure !== undefined) continue;
     const result = await resultFor(copy, source, to);
@@ -166,12 +177,10 @@ async function resultFor(
 }
 
 /** The first copy makes the folder on a volume. A missing bucket fails at the upload. */
-const orNewFolder =
-  <T>(nothing: T) =>
-  (error: unknown): T => {
-    if (isOf(error, ["BucketMissing"])) return nothing;
-    throw error;
-  };
+function orNewFolder(error: unknown): StoredBackup[] {
+  if (isOf(error, ["BucketMissing"])) return [];
+  throw error;
+}
 
 function damageOf(copy: StoredBackup | undefined, { destination }: Job): BackupError | undefined {
   const damage =

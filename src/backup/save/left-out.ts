@@ -1,58 +1,54 @@
-/** Notices that the nightly backups have moved to a schedule that `copy` was not given. Does no I/O. */
+/** Notices that the newest backups are of a cluster or a schedule that `copy` does not follow. Does no I/O. */
 
-import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
-import { defaultSchedule } from "../graph/index.ts";
+import {
+  defaultCommandOf,
+  type Graph,
+  hasGoneOn,
+  lineOf,
+  restoresOf,
+  type SelectedStates,
+} from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 
 interface LeftOut {
   readonly message: string;
-  /** The given schedule has stored nothing since the other cluster began. */
+  /** The given default schedule has stored nothing since the other cluster began. */
   readonly hasStopped: boolean;
 }
 
-/**
- * A default schedule is named after the lineage, so an unchanged `save` begins another one after a
- * restore on new machines. A schedule that a user or the operator has named stays the same.
- */
+/** `graph` is of the first storage, and `copied` has the keys in the second. */
 export function newerLeftOut(
-  schedule: string,
-  sources: readonly StoredBackup[],
-  copies: readonly StoredBackup[],
+  graph: Graph,
+  { states, lines }: SelectedStates,
+  copied: ReadonlySet<string>,
 ): LeftOut | undefined {
-  const manifests = sources
-    .filter(hasManifest)
-    .map(({ manifest }) => manifest)
-    .sort(newestFirst);
-  const own = manifests.filter((it) => it.schedule === schedule);
+  const backups = graph.lines.flatMap((it) => it.backups).sort(newestFirst);
+  const selected = backups.filter((it) => states.has(it));
   // A member that was left behind without a quorum may still be saved.
-  const last = own.find((it) => !it.possiblyStale) ?? own[0];
+  const last = selected.find((it) => !it.possiblyStale) ?? selected[0];
   if (last === undefined) return undefined;
-  const command = commandOf(last);
-  if (command === undefined) return undefined;
-
-  const newer = manifests
-    .slice(0, manifests.indexOf(last))
-    .filter((it) => it.schedule !== schedule && commandOf(it) === command)
-    .filter((it) => !it.possiblyStale && !it.archive?.extra);
-  const successor = newer.find((it) => beginningOf(it) > sequenceOf(last));
+  const own = lineOf(graph, last);
+  const command = defaultCommandOf(last);
+  const heirs = restoresOf(graph, own).filter((it) => !lines.includes(it) && !hasGoneOn(own, it));
+  // An unchanged `save` begins another default schedule for an emptied cluster, and for a drill.
+  const hasSameFlags = (backup: Manifest): boolean =>
+    command === undefined
+      ? backup.schedule === last.schedule
+      : defaultCommandOf(backup) === command;
+  const newer = backups
+    .slice(0, backups.indexOf(last))
+    .filter((it) => !states.has(it) && it.schedule && !it.possiblyStale && !it.archive?.extra)
+    .filter((it) => hasSameFlags(it) || heirs.includes(lineOf(graph, it)));
+  const successor = newer.find((it) => lineOf(graph, it).since > sequenceOf(last));
   const newest = successor ?? newer[0];
-  if (newest === undefined) return undefined;
-  if (copies.some((it) => it.key === newest.key && hasManifest(it))) return undefined;
+  if (newest === undefined || copied.has(newest.key)) return undefined;
+  const label = newest.schedule === last.schedule ? "lineage" : "schedule";
   return {
-    hasStopped: successor !== undefined,
+    hasStopped: successor !== undefined && command !== undefined && hasSameFlags(successor),
     message:
-      `The newer backup ${newest.key} was not copied, because it has another schedule. If its cluster has ` +
+      `The newer backup ${newest.key} was not copied, because it has another ${label}. If its cluster has ` +
       `replaced this one, copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on. ` +
       "Otherwise give it a --cluster of its own, and delete its backups under this name.",
   };
 }
-
-/** The command whose default schedule the backup has, if any. */
-const commandOf = ({ cluster, lineage, schedule }: Manifest) =>
-  (["save", "archive"] as const).find(
-    (command) => schedule === defaultSchedule(command, cluster.namespace, lineage),
-  );
-
-/** The first sequence of the backup's line. Older releases record no line. */
-const beginningOf = (backup: Manifest): number => backup.origin?.line?.since ?? sequenceOf(backup);

@@ -2,15 +2,19 @@
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/text/sizes.ts";
-import { type ArchiveContents, takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
+import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
+import { isSafetyBackup } from "../catalog/manifests.ts";
 import { writeClaim } from "../catalog/records.ts";
+import { aboutOtherLines, type Outlook, outlookOf } from "../choice/outlook.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
+import { backupWithKey } from "../graph/index.ts";
 import { identify } from "../identity/find.ts";
 import { contentsBefore } from "../identity/listing.ts";
 import { throwIfInterrupted } from "../interruption.ts";
 import { type Job, uriOf } from "../job.ts";
+import { checkRestore } from "../look-up/outlook.ts";
 import { storeOf } from "../look-up/target.ts";
 import { artifactKey, recordKey } from "../object-keys.ts";
 import { type SaveOptions, unknownLineage } from "../options.ts";
@@ -24,7 +28,6 @@ import { discard } from "../verify/verify.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
 import { assertNotNewlyMixed } from "./mixed-keys.ts";
 import { placeOf, type TakenSnapshot } from "./origin.ts";
-import { outlookOf } from "./outlook.ts";
 import { publish, takeBack } from "./publish.ts";
 
 /** Rejects with BackupError. The run then leaves nothing visible, unless the message says so. */
@@ -32,9 +35,7 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   const { destination, steps } = job;
   job.keys.assertMatching();
   await sweep(given, job);
-  const { o, stored, before, problem } = await steps.run("upload", () =>
-    upload(given, job, machine),
-  );
+  const { o, stored, problem } = await steps.run("upload", () => upload(given, job, machine));
   const uri = uriOf(destination, stored.key);
   job.stored = { manifest: stored, uri };
   const trial =
@@ -44,8 +45,9 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   const isProven = o.verify === "Restore" && manifest.archive !== undefined;
   const proof = isProven ? ` ${await proveLog(o, manifest, job, machine)}` : "";
   if (problem === undefined) await retention(o, job, { present: manifest.key });
-  const { warning: outlook, remark } = before ? outlookOf(before, manifest) : {};
-  const { warning } = warningField([problem && `${problem} So retention has not run.`, outlook]);
+  const outlook = await outlookAfter(o, manifest, job);
+  const unpruned = problem && `${problem} So retention has not run.`;
+  const { warning } = warningField([unpruned, outlook?.warning]);
   const { pruned } = job;
   const kind = manifest.verified?.kind;
   return {
@@ -55,11 +57,12 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
       `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +
-      [...job.keys.firstWarnings, warning ?? remark ?? []]
+      [...job.keys.firstWarnings, warning ?? [], outlook?.remark ?? []]
         .flat()
         .map((it) => ` ${it}`)
         .join(""),
     ...warningField([warning]),
+    ...(outlook && { outlook: outlook.verdict }),
     manifest,
     uri,
     ...(pruned === undefined ? {} : { pruned }),
@@ -67,11 +70,30 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   };
 }
 
+/** An archiver asks for its bases itself. A restore is meant to pass over a safety backup. */
+async function outlookAfter(
+  o: SaveOptions,
+  saved: Manifest,
+  job: Job,
+): Promise<Outlook | undefined> {
+  if (o.extra || isSafetyBackup(saved)) return undefined;
+  return await checkRestore(storeOf(o, job), job, (written) => {
+    const backup = backupWithKey(written.graph, saved.key);
+    if (backup === undefined) {
+      const remark = "The storage does not list this backup, so a restore could not be checked.";
+      return { verdict: "Unchecked", remark };
+    }
+    const outlook = outlookOf(written, backup);
+    return outlook.verdict === "Other"
+      ? outlook
+      : { ...aboutOtherLines(written, backup), ...outlook };
+  });
+}
+
 interface Uploaded {
   /** With the defaults that depend on the cluster. */
   readonly o: SaveOptions;
   readonly stored: Manifest;
-  readonly before: ArchiveContents | undefined;
   /** Why the cluster was not identified. */
   readonly problem: string | undefined;
 }
@@ -104,7 +126,6 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
       before = (await contentsBefore(o, job)) ?? before;
     return {
       o,
-      before,
       problem,
       stored: await store(o, job, { client, member, before, identified }, machine),
     };

@@ -1,5 +1,6 @@
 /** `quoin backup verify`, for one backup or for all of a cluster. */
 
+import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
   isVerifying,
@@ -10,6 +11,7 @@ import {
   type WholeBackup,
 } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError, isDamage, isOf } from "../errors.ts";
+import { graphOf, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { clusterPrefix, timeOfStamp } from "../object-keys.ts";
@@ -50,9 +52,11 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
   const { destination, steps } = job;
   const prefix = clusterPrefix(choice.cluster.namespace, choice.cluster.name);
   const all = await readCatalog(destination, prefix);
+  const graph = graphOf({ prefix, contents: { ...noContents, backups: all } });
+  const { states } = select(graph, { schedule: choice.schedule });
   const backups = all
     .filter(hasManifest)
-    .filter(({ manifest }) => (choice.schedule ?? manifest.schedule) === manifest.schedule)
+    .filter(({ manifest }) => states.has(manifest))
     .sort((a, b) => checkedMs(a) - checkedMs(b));
   let passed = 0;
   let undrilled = 0;

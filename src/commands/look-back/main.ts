@@ -20,7 +20,7 @@ import {
   wantsJson,
   writeOutFlag,
 } from "../../ctl/program/index.ts";
-import { printable } from "../print/text.ts";
+import { printable } from "../../lib/text/printable.ts";
 import type { LookBackCommand } from "./command.ts";
 import { lookBackCommands, runLookBackCommand, scratchOf } from "./run.ts";
 import { givenDestination, storageFlags } from "./stored/flags.ts";

@@ -1,3 +1,4 @@
 /** Safe printing of keys and names, for a program that needs nothing else of this folder. */
 
-export { bytesField, jsonLine, plural, printable, shownKey } from "./text.ts";
+export { printable } from "../../lib/text/printable.ts";
+export { bytesField, jsonLine, plural, shownKey } from "./text.ts";

@@ -1,7 +1,8 @@
 // A command's output: rows on stdout, and notes and progress on stderr.
 
 import { type Output, Progress } from "../../cli/index.ts";
-import { jsonLine, printable } from "./text.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { jsonLine } from "./text.ts";
 
 const barLength = 20;
 const pendingLengthMax = 1 << 16;

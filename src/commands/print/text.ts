@@ -1,16 +1,9 @@
 // Turns keys, values and messages into text that a terminal only displays.
 
 import { isUtf8 } from "node:buffer";
-import { bytesOfText } from "../../lib/bytes/byte-text.ts";
 import { asBuffer, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
-
-/** Control and format characters (bidi among them), lone surrogates, and separators but the blank. */
-const invisible = /[^\p{L}\p{M}\p{N}\p{P}\p{S} \n]/gu;
-
-/** Escapes all that is invisible, apart from line ends. */
-export const printable = (text: string): string =>
-  text.replace(invisible, (character) => goQuote(character).slice(1, -1));
+import { invisible } from "../../lib/text/printable.ts";
 
 /** A plain key as it is. Any other is quoted, so that two keys never look the same. */
 export function shownKey(key: Uint8Array): string {
@@ -34,14 +27,6 @@ export const jsonLine = (record: object): string =>
   JSON.stringify(record).replace(invisible, (character) =>
     character.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
   );
-
-/** One word of a shell's command line. */
-export function shellWord(text: string): string {
-  if (/^[\w/.,:@+-][\w/.,:=@+-]*$/.test(text)) return text;
-  if (printable(text) === text && !text.includes("\n")) return `'${text.replaceAll("'", "'\\''")}'`;
-  const octal = (byte: string): string => `\\${byte.charCodeAt(0).toString(8).padStart(3, "0")}`;
-  return `$'${toLatin1(bytesOfText(text)).replace(/[^\w/.,:=-]/g, octal)}'`;
-}
 
 export const plural = (count: number, thing: string): string =>
   `${count} ${thing}${count === 1 ? "" : "s"}`;

@@ -2,7 +2,8 @@
 
 import { structuredPatch } from "diff";
 import { emptyBytes } from "../../lib/bytes/bytes.ts";
-import { printable, textOf } from "./text.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { textOf } from "./text.ts";
 
 /** A line diff takes time in the square of the changed lines. Beyond this, both texts are shown whole. */
 const editsMax = 500;

@@ -14,6 +14,7 @@ import {
 import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
 import { isRelative } from "../../lib/text/moment.ts";
+import { shellWord } from "../../lib/text/printable.ts";
 import { readAnyText } from "../../lib/text/text.ts";
 import { changeColumns, compared, showChange } from "../diff.ts";
 import { statesWithoutUser, type UndoStates } from "../look-back/authors/by.ts";
@@ -28,7 +29,7 @@ import { parseSource, sourceForms } from "../look-back/past/source.ts";
 import type { KeyState, Source, StateOrigin } from "../look-back/past/types.ts";
 import { atLatestOnExit } from "../look-back/scratch.ts";
 import { originText } from "../print/records.ts";
-import { bytesField, plural, shellWord, shownKey } from "../print/text.ts";
+import { bytesField, plural, shownKey } from "../print/text.ts";
 import { actionFor, type UndoAction, type UndoRules, writeFor } from "./actions.ts";
 import { livingLeases } from "./leases.ts";
 import { type OtherWrites, otherWrites } from "./other-writes.ts";

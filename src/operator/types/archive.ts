@@ -42,12 +42,16 @@ export const withPluginCommand = (text: string): string =>
     "kubectl quoin backup list",
   );
 
+/** A whole command that the user is to run keeps its flags. */
+const commandOrFlag =
+  /`quoin backup (?:delete|verify) [^`]*`|(?<![\w-])--([a-z]+(?:-[a-z]+)*)(=?)/g;
+
 /** A Job's message names flags and a command. This names a restore's fields and the plugin instead. */
 export const inResourceTerms = (text: string): string =>
   withPluginCommand(text)
     .replace(", or to --identity-file", "")
-    .replace(/(?<![\w-])--([a-z]+(?:-[a-z]+)*)(=?)/g, (flag, name: string, equals: string) =>
-      Object.hasOwn(fieldOfFlag, name) ? `${fieldOfFlag[name]}${equals && ": "}` : flag,
+    .replace(commandOrFlag, (found, name: string | undefined, equals: string) =>
+      name && Object.hasOwn(fieldOfFlag, name) ? `${fieldOfFlag[name]}${equals && ": "}` : found,
     );
 
 /** One or two sentences, without the last full stop. */

@@ -202,6 +202,8 @@ export interface CopyStatus {
   readonly digest: string;
   readonly endTime: string;
   readonly message: string;
+  /** Set if a plain restore from the second storage would refuse, or lack the newest backup. */
+  readonly restoreProblem?: string;
   readonly consecutiveFailures: number;
   readonly lastSuccessfulTime?: string;
 }

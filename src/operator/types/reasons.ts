@@ -279,6 +279,7 @@ export const reasons = {
     Copying: { on: copied },
     NothingToCopy: { on: copied },
     CopyFailed: { on: copied, runbook: "copy-failed" },
+    CopyNotRestorable: { on: copied, runbook: "copy-failed" },
 
     LogArchived: { on: archiving },
     Hibernated: { on: archiving },

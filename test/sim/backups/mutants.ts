@@ -134,9 +134,9 @@ export const backupMutants: readonly BackupMutant[] = [
   {
     name: "retention-prunes-every-line",
     breaks: "retention keeps to its line and those that it has replaced",
-    file: "backup/retention/prune.ts",
-    find: "labelled.filter(({ manifest }) => states.has(manifest));",
-    put: "labelled;",
+    file: "backup/retention/survey.ts",
+    find: "states.has(it.manifest) && ",
+    put: "",
     diesOf: /keeps to its line.*a backup of/,
     seed: "plain/wipes/12382",
   },

@@ -1,23 +1,53 @@
 /** The edges that labels suggest, for etcd and for releases before IDs (../DESIGN.md#inference). Does no I/O. */
 
+import type { HistoryRecord } from "../../archive/index.ts";
 import { areOneFamily } from "../lines.ts";
 import { nearestParent, startsIn } from "../starts.ts";
-import { beganEmpty } from "../states.ts";
-import type { Edge, Line } from "../types.ts";
+import { beganEmpty, clusterIdOf, overlap } from "../states.ts";
+import type { Edge, Line, StoredState } from "../types.ts";
 
 /** `lines` are those of one folder, in order. */
 export function inferredWithin(lines: readonly Line[]): Edge[] {
   return lines.flatMap((to) => {
-    if (!to.isInferred) return [];
     const edges = (kind: "restored" | "replaced", sources: readonly Line[]): Edge[] =>
       sources.map((from) => ({ kind, from, to, start: to.states[0], isInferred: true }));
     const earlier = lines.filter(({ since }) => since < to.since);
-    const parents = earlier.filter(({ lineages }) => lineages[0] === to.newest.ancestors?.[0]);
-    // Those releases count a whole family as one cluster, and their retention has pruned it as one.
-    const replaced = earlier.filter((it) => it.isInferred && areOneFamily(it, to));
-    return [...edges("restored", parents), ...edges("replaced", replaced)];
+    // Releases before IDs count a whole family as one cluster, and their retention has pruned it as one.
+    // No other inference may add such an edge, because it lets retention delete.
+    const replaced = earlier.filter((it) => to.isInferred && it.isInferred && areOneFamily(it, to));
+    return [
+      ...edges("restored", likelyParents(to, earlier).slice(-1)),
+      ...edges("replaced", replaced),
+    ];
   });
 }
+
+function likelyParents(line: Line, earlier: readonly Line[]): Line[] {
+  const { record, newest, ids, lineages } = line;
+  const isFork = earlier.some((it) => overlap(it.ids, ids));
+  if (record?.parent !== undefined || isFork || beganEmpty(newest)) return [];
+  // An emptied cluster keeps its lineage, and with it the ancestors.
+  const hasNewLineage = !earlier.some((it) => overlap(it.lineages, lineages));
+  const [nearest] = newest.ancestors ?? [];
+  if (hasNewLineage && nearest !== undefined)
+    return earlier.filter((it) => it.lineages.includes(nearest));
+  // The members know that they were restored, but etcd's snapshot has told them no ID.
+  const identity = newest.origin?.identity;
+  const isFromEtcd = identity?.parentRevision !== undefined && identity.parents === undefined;
+  return isFromEtcd ? earlier.filter((it) => it.ids.length === 0 && areOneFamily(it, line)) : [];
+}
+
+/** Without an ID, the same cluster ID at the same addresses stands for the same cluster. */
+export const inferredContinuations = (sources: readonly Line[], targets: readonly Line[]): Edge[] =>
+  sources.flatMap((from) =>
+    targets
+      .filter((to) => from.since <= to.since && (from.ids.length === 0 || to.ids.length === 0))
+      .filter((to) => looksAlike(from.newest, to.newest))
+      .map((to): Edge => ({ kind: "continued", from, to, start: to.states[0], isInferred: true })),
+  );
+
+export const looksAlike = (a: StoredState | HistoryRecord, b: StoredState): boolean =>
+  clusterIdOf(a) === clusterIdOf(b) && overlap(a.origin?.places ?? [], b.origin?.places ?? []);
 
 /** The restores from one folder to another that only `ancestors` show. */
 export function inferredAcross(sources: readonly Line[], targets: readonly Line[]): Edge[] {

@@ -2,7 +2,7 @@
 
 import { sequenceOf } from "../../catalog/manifests.ts";
 import { lineageRef } from "../parents.ts";
-import { clusterIdOf, isBackup, isHistory } from "../states.ts";
+import { clusterIdOf, isBackup, isHistory, revisionOf } from "../states.ts";
 import type { StoredState } from "../types.ts";
 
 /** The line of all data that has no ID, until a writer finds two clusters under one lineage. */
@@ -25,9 +25,20 @@ export function unrecordedLines(all: readonly StoredState[]): (state: StoredStat
     const byLabels = lineWith(
       (it) => it.lineage === state.lineage && clusterIdOf(it) === clusterIdOf(state),
     );
-    return byLabels ?? lineOfLineage(archivedAs.get(state.lineage) ?? state.lineage);
+    // A tool that was rolled back names the cluster after its cluster ID, whatever lineage it has inherited.
+    const byClusterId = isNamedAfterClusterId(state)
+      ? lineWith((it) => clusterIdOf(it) === clusterIdOf(state) && isBefore(it, state))
+      : undefined;
+    return byLabels ?? byClusterId ?? lineOfLineage(archivedAs.get(state.lineage) ?? state.lineage);
   };
 }
+
+const isNamedAfterClusterId = (state: StoredState): boolean =>
+  state.lineage.replace(/-[\da-f]{6}$/, "") === clusterIdOf(state);
+
+/** An emptied cluster has the same cluster ID, and a lower revision. */
+const isBefore = (a: StoredState, b: StoredState): boolean =>
+  sequenceOf(a) < sequenceOf(b) && revisionOf(a) <= revisionOf(b);
 
 /** One cluster may have been saved under one lineage and archived under another. Maps the first to the second. */
 function archiveLineages(all: readonly StoredState[]): ReadonlyMap<string, string> {

@@ -1,6 +1,11 @@
 /** Plans the Job of spec.copy. Pure. See ../DESIGN.md#copy. */
 import { timeText } from "../../runtime/index.ts";
-import { type CopyStatus, type EtcdBackup, nextCondition } from "../../types/index.ts";
+import {
+  type CopyStatus,
+  type EtcdBackup,
+  inResourceTerms,
+  nextCondition,
+} from "../../types/index.ts";
 import { isBeingRestored } from "../objects/jobs.ts";
 import { buildCopyJob, clusterPath, copyDigest } from "../objects/storage-jobs.ts";
 import type { CopyJob, ObservedSchedule } from "../observe/observe.ts";
@@ -75,9 +80,17 @@ function lastCopy(o: ObservedSchedule, digest: string | undefined): CopyStatus |
   const old = o.schedule.status?.copy;
   if (job === undefined || job.deleting || job.uid === old?.jobUID) return old;
   if (job.state === "complete") {
-    const { message = `Job ${job.name} has succeeded.`, pruned } = job.report ?? {};
+    const {
+      message = `Job ${job.name} has succeeded.`,
+      pruned,
+      outlook,
+      warning,
+    } = job.report ?? {};
     const note = pruned?.problem ? ` Retention did not finish: ${pruned.problem}` : "";
-    return ended(o, job, true, `${message}${note}`);
+    const status = ended(o, job, true, `${message}${note}`);
+    // Unverified copies are the user's choice by spec.verify, so only the message names them.
+    const isProblem = outlook === "Other" && warning !== undefined;
+    return isProblem ? { ...status, restoreProblem: inResourceTerms(warning) } : status;
   }
   const isLate = o.nowMs - Date.parse(job.startTime ?? "") > stuckMaxMs;
   const isGivenUp = job.stuck !== undefined && (isLate || job.digest !== digest);
@@ -116,6 +129,8 @@ function verdict(
     const message = `${last.message} (next try at ${timeText(retryMs(last))}, or after the next backup)`;
     return { status: "False", reason: "CopyFailed", message } as const;
   }
+  if (last?.restoreProblem !== undefined)
+    return { status: "False", reason: "CopyNotRestorable", message: last.restoreProblem } as const;
   if (last !== undefined && last.digest === digest)
     return { status: "True", reason: "CopyComplete", message: last.message } as const;
   const message = job?.stuck ? failureText(job) : `copying ${newest.metadata.name}`;

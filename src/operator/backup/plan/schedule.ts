@@ -114,7 +114,9 @@ function changed(
   const told = now.conditions
     ?.filter((c) => !old.conditions?.some((it) => it.type === c.type && it.reason === c.reason))
     .find(
-      (c) => c.type === "BackupReady" || hasReason(c, "BackupDamaged", "CheckFailed", "CopyFailed"),
+      (c) =>
+        c.type === "BackupReady" ||
+        hasReason(c, "BackupDamaged", "CheckFailed", "CopyFailed", "CopyNotRestorable"),
     );
   if (told === undefined) return undefined;
   const type = told.status === "True" || hasReason(told, "ClusterNotReady") ? "Normal" : "Warning";

@@ -1,0 +1,186 @@
+/** Tells a writer what a plain restore would now do, so that bad news does not wait for the disaster. Does no I/O. */
+
+import { shellWord } from "../../lib/text/printable.ts";
+import { type ArchivedHistory, dueMsOf } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import {
+  brokenInvariant,
+  type Graph,
+  isBackup,
+  isHistory,
+  type Line,
+  lineOf,
+  nameOf,
+  namesakesOf,
+  revisionOf,
+  type StoredState,
+  sourcesOf,
+  unprunedBy,
+} from "../graph/index.ts";
+import type { JobReport, Manifest } from "../types.ts";
+import { choose, stateOf } from "./choose.ts";
+import { aboutOtherNames } from "./other-names.ts";
+import { SeveralClusters } from "./resolved.ts";
+import { choiceOf, choiceOfLine } from "./sentences.ts";
+
+export interface Outlook {
+  readonly verdict: NonNullable<JobReport["outlook"]>;
+  readonly warning?: string;
+  /** No cause for concern. */
+  readonly remark?: string;
+}
+
+/** The storage as the writer has left it. */
+export interface Written {
+  readonly graph: Graph;
+  /** For the commands in the advice. */
+  readonly uri: string;
+  readonly nowMs: number;
+}
+
+const problem = (warning: string): Outlook => ({ verdict: "Other", warning });
+
+/** `newest` is the writer's newest state. Without it, only a refusal to choose is a problem. */
+export function outlookOf(written: Written, newest: StoredState | undefined): Outlook {
+  const { graph } = written;
+  const broken = brokenInvariant(graph);
+  if (broken !== undefined) return problem(broken);
+  let chosen: StoredState | undefined;
+  try {
+    chosen = plainRestore(written);
+  } catch (error) {
+    if (error instanceof SeveralClusters) return problem(aboutRefusal(written, error, newest));
+    if (!(error instanceof BackupError)) throw error;
+    if (newest !== undefined)
+      return problem(`A restore would now fail with this message: "${error.message}"`);
+  }
+  if (newest === undefined) return { verdict: "Newest" };
+  if (chosen === undefined || !hasAllOf(written, chosen, newest))
+    return aboutOlder(written, chosen, newest);
+  return aboutNamesakes(written, newest) ?? { verdict: "Newest" };
+}
+
+/** What a restore with only the storage and the name takes. Throws its BackupError. */
+function plainRestore({ graph, nowMs }: Written): StoredState | undefined {
+  const chosen = choose(graph);
+  const state = stateOf(chosen);
+  // A restore would wait for the next segment, which shows that this cluster has no successor.
+  if (state === undefined || !isGrowing(state, nowMs)) aboutOtherNames(graph, chosen, nowMs);
+  return state;
+}
+
+const isGrowing = (state: StoredState, nowMs: number): state is ArchivedHistory =>
+  isHistory(state) && dueMsOf(state) > nowMs;
+
+function hasAllOf({ graph, nowMs }: Written, chosen: StoredState, newest: StoredState): boolean {
+  // The log of a running archiver is about to reach the backup.
+  if (isBackup(newest) && isGrowing(chosen, nowMs) && newest.archive?.histories.includes(chosen.id))
+    return true;
+  if (isBackup(newest) && isHistory(chosen) && isBaseOf(chosen, newest)) return true;
+  return (
+    lineOf(graph, chosen) === lineOf(graph, newest) && revisionOf(chosen) >= revisionOf(newest)
+  );
+}
+
+const isBaseOf = ({ stretches }: ArchivedHistory, { key }: Manifest): boolean =>
+  stretches.at(-1)?.bases.some(({ manifest }) => manifest.key === key) === true;
+
+function aboutRefusal(
+  { graph, uri }: Written,
+  { candidates, lines }: SeveralClusters,
+  newest: StoredState | undefined,
+): string {
+  const own = newest && lineOf(graph, newest);
+  const other = lines.findLast((it) => own !== undefined && it !== own && it.backups.length > 0);
+  return (
+    `A restore would now refuse to choose. ${candidates} ` +
+    "Give each cluster a name or a prefix of its own, and delete the backups that you do not need." +
+    (other === undefined ? "" : ` ${howToDelete(uri, other, other.backups)}`)
+  );
+}
+
+function aboutOlder(
+  { graph, uri }: Written,
+  chosen: StoredState | undefined,
+  newest: StoredState,
+): Outlook {
+  const result =
+    chosen === undefined
+      ? "A restore would now refuse, because it finds no verified backup."
+      : `A restore would now leave out this cluster's newest state, and take another: ${choiceOf(chosen)}.`;
+  if (isBackup(newest) && !graph.verified.has(newest)) {
+    const command = `quoin backup verify ${shellWord(uri)} --key=${newest.key}`;
+    const advice = `The newest backup is not verified. Run \`${command}\`, or save with --verify=Checksum.`;
+    return { verdict: "Unverified", warning: `${result} ${advice}` };
+  }
+  if (isBackup(newest) && newest.possiblyStale)
+    return problem(`${result} Take another backup when the cluster has a quorum.`);
+  const other = chosen && lineOf(graph, chosen);
+  if (other === undefined || other === lineOf(graph, newest) || other.backups.length === 0)
+    return problem(result);
+  return problem(
+    `${result} If that cluster is gone, delete its backups. ${howToDelete(uri, other, other.backups)}`,
+  );
+}
+
+/** The cluster also stores under another name, and a restore of this one will lack what it stores there. */
+function aboutNamesakes({ graph, nowMs }: Written, newest: StoredState): Outlook | undefined {
+  const own = lineOf(graph, newest);
+  const held = isBackup(newest) ? (newest.archive?.histories ?? []) : [];
+  const other = namesakesOf(graph, own).find(({ histories }) =>
+    histories.some((it) => held.includes(it.id) && isGrowing(it, nowMs)),
+  );
+  if (other === undefined) return undefined;
+  return problem(
+    `This cluster's log is archived under --cluster=${nameOf(other)}, so a restore of ${nameOf(own)} leaves it out. ` +
+      "Give save and archive the same --cluster.",
+  );
+}
+
+/** Says what else the name holds, beside the line of a backup that a restore takes. */
+export function aboutOtherLines(written: Written, backup: Manifest): Partial<Outlook> {
+  const { graph } = written;
+  const own = lineOf(graph, backup);
+  if (graph.lines.length === 1 && own.backups.length === 1 && backup.origin?.identity?.parents)
+    return { remark: fromAnotherName };
+  const { remark: kept } = aboutUnpruned(written, backup);
+  if (kept === undefined) return {};
+  const hasReplaced = own.record?.replaces ?? sourcesOf(graph, own, "replaced").at(0);
+  if (graph.lines.length === 1 || hasReplaced !== undefined) return { remark: kept };
+  const isRestored = own.record?.parent ?? sourcesOf(graph, own, "restored").at(0);
+  if (isRestored !== undefined) return { remark: `${besideParent} ${kept}` };
+  return {
+    warning:
+      "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +
+      `A restore now takes this cluster's data. ${kept}`,
+  };
+}
+
+/** Names the last line with backups that this backup's cluster will never prune. */
+export function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<Outlook, "remark"> {
+  const unpruned = unprunedBy(graph, backup);
+  const line = graph.lines.findLast(({ backups }) => backups.some((it) => unpruned.has(it)));
+  if (line === undefined) return {};
+  const backups = line.backups.filter((it) => unpruned.has(it));
+  const newest =
+    line === lineOf(graph, backup)
+      ? choiceOf(backups.at(-1) as Manifest)
+      : choiceOfLine(graph, line);
+  return {
+    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(uri, line, backups)}`,
+  };
+}
+
+const besideParent =
+  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
+const fromAnotherName =
+  "This cluster was restored. If its parent has another name in this storage, a restore of that name refuses to choose until the parent stores again.";
+
+/** The command names the oldest of `backups`, so that a user who runs it without thought loses least. */
+function howToDelete(uri: string, line: Line, backups: readonly Manifest[]): string {
+  const { key, lineage, origin } = backups[0] as Manifest;
+  const command = `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
+  const label = origin?.line ? `the ID ${line.id}` : `the lineage ${lineage}`;
+  if (backups.length === 1) return `${command} deletes the only backup with ${label}.`;
+  return `${command} deletes the oldest of the ${backups.length} backups with ${label}.`;
+}

@@ -1,0 +1,32 @@
+/** Asks a storage the restore's question, after a command has written to it. */
+
+import type { ArchivePlace } from "../archive/index.ts";
+import type { Outlook, Written } from "../choice/outlook.ts";
+import { BackupError } from "../errors.ts";
+import { graphOf } from "../graph/index.ts";
+import type { Job } from "../job.ts";
+import { findRelatives } from "./relatives.ts";
+import { readGraph, readTakeovers } from "./target.ts";
+
+/** Reads what a plain restore reads, and lets `judge` decide. A storage that fails only gives a remark. */
+export async function checkRestore(
+  place: ArchivePlace,
+  job: Job,
+  judge: (written: Written) => Outlook,
+): Promise<Outlook> {
+  try {
+    const graph = await readGraph(place);
+    const takeovers = await readTakeovers(place, graph);
+    const relatives = await findRelatives(place, graph.own.contents);
+    const whole = graphOf({ ...graph.own, takeovers }, relatives.found);
+    const outlook = judge({ graph: whole, uri: place.destination.uri, nowMs: job.nowMs() });
+    if (relatives.warning === undefined) return outlook;
+    const unread = "The check of a restore could not read the other names in this storage.";
+    return { ...outlook, remark: [outlook.remark, unread].filter(Boolean).join(" ") };
+  } catch (error) {
+    // The backup is stored, so not even a signal fails the command now.
+    if (!(error instanceof BackupError)) throw error;
+    const remark = `What a restore would now take could not be checked: ${error.message}`;
+    return { verdict: "Unchecked", remark };
+  }
+}

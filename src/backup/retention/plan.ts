@@ -1,0 +1,50 @@
+/** Decides which backups a run of retention deletes, and checks that against the graph. Does no I/O. */
+
+import type { WholeBackup } from "../catalog/catalog.ts";
+import { choose } from "../choice/choose.ts";
+import { BackupError } from "../errors.ts";
+import type { Graph } from "../graph/index.ts";
+import type { RetentionRules } from "../options.ts";
+import type { Manifest } from "../types.ts";
+import { provenNowMs } from "./age.ts";
+import { retain } from "./retention.ts";
+import { intactOf, type PruneScope } from "./survey.ts";
+
+/**
+ * Damaged backups and extra bases never push another backup out. A damaged one stays as long as it
+ * would have without the damage, so that it can be put back. With a window, only the newest extra
+ * bases count as backups.
+ */
+export function droppedOf(
+  backups: readonly WholeBackup[],
+  { windowMs }: PruneScope,
+  rules: RetentionRules,
+  presentMs: number,
+): Manifest[] {
+  const manifests = backups.map(({ manifest }) => manifest);
+  const storedMs = manifests.map(({ startTime }) => Date.parse(startTime));
+  const { maxAgeMs = 0 } = rules;
+  const nowMs = provenNowMs(storedMs, presentMs, maxAgeMs, Math.max(maxAgeMs / 4, 60_000));
+  const isExtra = ({ archive }: Manifest): boolean => archive?.extra === true;
+  const droppedAmong = (some: readonly Manifest[]): Manifest[] => {
+    const ordinary = some.filter((it) => !isExtra(it));
+    const all = retain(some, windowMs === undefined ? rules : { keepLast: 1 }, nowMs);
+    return [...retain(ordinary, rules, nowMs).dropped, ...all.dropped.filter(isExtra)];
+  };
+  const intact = new Set(intactOf(backups));
+  const damaged = droppedAmong(manifests).filter((it) => !intact.has(it));
+  return [...damaged, ...droppedAmong([...intact])];
+}
+
+/** The rules go by sequence, and a restore by more than that. So they may drop the very backup that it takes. */
+export function lossOfNewest(graph: Graph, doomed: readonly Manifest[]): string | undefined {
+  try {
+    const { backup } = choose(graph);
+    if (backup === undefined || !doomed.includes(backup)) return undefined;
+    return `The rules would delete ${backup.key}, which a restore takes. Nothing was deleted; the next backup ends this.`;
+  } catch (error) {
+    // A refusal has several candidates, and the rules keep the newest backup of each.
+    if (error instanceof BackupError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,62 @@
+/** Sorts a name's backups by what one schedule's retention may do with them. Does no I/O. */
+
+import {
+  hasManifest,
+  type StoredBackup,
+  visibleDamage,
+  type WholeBackup,
+} from "../catalog/catalog.ts";
+import { evidenceOfSplits, familyOf, type Graph } from "../graph/index.ts";
+import { parseArtifactKey } from "../object-keys.ts";
+import type { Manifest } from "../types.ts";
+import { type ChainScope, isOwnedBy } from "./chains.ts";
+import { type OwnMark, ownStates } from "./own.ts";
+
+/** Which artifacts a schedule's retention is about. */
+export interface PruneScope extends ChainScope, OwnMark {}
+
+interface Survey {
+  /** The rules apply to these. Their artifacts have the right size, but a verification may have failed them. */
+  readonly ours: readonly WholeBackup[];
+  /** What dead runs of related lineages left. */
+  readonly unfinished: readonly StoredBackup[];
+  /** How many are out of scope, unreadable, damaged or without an owner. */
+  readonly untouched: number;
+  /** The first reason for that which the user should know. */
+  readonly problem: string | undefined;
+}
+
+/** A "storing" claim older than this belongs to a dead run. */
+const claimMs = 7 * 86_400_000;
+
+export function survey(graph: Graph, scope: PruneScope, nowMs: number): Survey {
+  const backups = graph.own.contents.backups.filter(({ key }) => parseArtifactKey(key));
+  const family = familyOf(graph, scope);
+  const evidence = evidenceOfSplits(graph);
+  const states = ownStates(graph, scope, nowMs);
+  const labelled = backups
+    .filter(hasManifest)
+    .filter(({ manifest }) => family.has(manifest.lineage) && isOwnedBy(scope.schedule, manifest))
+    .filter(({ manifest, isForeign }) => !isForeign && !evidence.has(manifest));
+  const ours = labelled.filter((it) => states.has(it.manifest) && visibleDamage(it) === undefined);
+  const isDead = (backup: StoredBackup): boolean =>
+    (backup.kind === "deleting" ||
+      (backup.kind === "storing" && nowMs - backup.sinceMs > claimMs)) &&
+    family.has(backup.lineage);
+  const unfinished = backups.filter(isDead);
+  const problemOf = (backup: StoredBackup): string | undefined => {
+    if (backup.kind === "unknown") return backup.why && `${backup.why}; ${backup.key} is kept.`;
+    const damage = hasManifest(backup) && labelled.includes(backup) && visibleDamage(backup);
+    return damage ? `${backup.key} ${damage}: it cannot be restored and is kept.` : undefined;
+  };
+  return {
+    ours,
+    unfinished,
+    untouched: backups.length - ours.length - unfinished.length,
+    problem: backups.map(problemOf).find(Boolean),
+  };
+}
+
+/** The manifests of the backups that no verification has found damaged. */
+export const intactOf = (backups: readonly WholeBackup[]): Manifest[] =>
+  backups.filter(({ failure }) => failure === undefined).map(({ manifest }) => manifest);
