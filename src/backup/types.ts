@@ -147,7 +147,7 @@ export interface Manifest {
   readonly verifying?: { readonly since: string };
 }
 
-/** Where a backup or a history stands among the others (src/backup/archive/DESIGN.md#descent). */
+/** Where a backup or a history stands among the others (src/backup/archive/DESIGN.md#origin). */
 export interface BackupOrigin {
   /** Milliseconds since the epoch, raised above those of all that the cluster's name had. */
   readonly sequence: number;

@@ -206,6 +206,29 @@ test("each successful backup is followed by one copy, whose Job is then deleted"
   assert.equal(copying({ ...next, copyJob: copyJob({ deleting: true }) }, status).step, undefined);
 });
 
+test("Copied is False while a restore from the second storage would not take the newest backup", () => {
+  const command = "`quoin backup delete s3://b --key=k --lineage=l`";
+  const reporting = (uid: string, outlook: "Other" | "Unverified" | "Newest"): CopyJob => {
+    const warning = `Choose --key=k, or run ${command}.`;
+    const report = {
+      outcome: "Succeeded",
+      message: warning,
+      warning,
+      outlook,
+      seconds: {},
+    } as const;
+    return copyJob({ uid, state: "complete", report });
+  };
+  const { status } = copying({ copyJob: reporting("1", "Other") });
+  assert.equal(told(status, "Copied"), "False CopyNotRestorable");
+  assert.equal(status.copy?.restoreProblem, `Choose source.location.key: k, or run ${command}.`);
+  assert.deepEqual([status.copy?.consecutiveFailures, copying({}, status).step], [0, undefined]);
+  for (const outlook of ["Newest", "Unverified"] as const) {
+    const later = copying({ copyJob: reporting("2", outlook) }, status);
+    assert.equal(told(later.status, "Copied"), "True CopyComplete");
+  }
+});
+
 test("a failed copy is tried again after a pause that doubles up to an hour", () => {
   let status: EtcdBackupScheduleStatus | undefined;
   for (const [i, minutes] of [1, 2, 4, 8, 16, 32, 60, 60].entries()) {

@@ -1,4 +1,4 @@
-/** Says why a running cluster continues no stored line (../graph/DESIGN.md#what-a-save-records). Does no I/O. */
+/** Says why a running cluster continues no stored line (DESIGN.md). Does no I/O. */
 
 import { type Line, lineageRef, overlap } from "../graph/index.ts";
 import { hasItsId, isHeld, numberOf, type RunningCluster } from "./running.ts";

@@ -1,4 +1,4 @@
-/** Finds the stored line that a running cluster continues (../graph/DESIGN.md#what-a-save-records). */
+/** Finds the stored line that a running cluster continues (DESIGN.md). */
 
 import { clusterIdOf, type Line, lineageRef } from "../graph/index.ts";
 import type { Evidence } from "./hashes.ts";

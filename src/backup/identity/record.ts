@@ -1,4 +1,4 @@
-/** The line and the labels that a writer records, for each case (../graph/DESIGN.md#what-a-save-records). Does no I/O. */
+/** The line and the labels that a writer records, for each case (DESIGN.md). Does no I/O. */
 
 import { ancestorsMax } from "../catalog/manifests.ts";
 import {

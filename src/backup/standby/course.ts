@@ -30,11 +30,11 @@ export interface Course {
   readonly strangers: readonly ArchivedHistory[];
 }
 
-/** `isOverdue` says that the followed history has broken its promise of a segment. */
+/** `isOverdue` says whether a history has broken its promise of a segment. */
 export function courseOf(
   histories: readonly ArchivedHistory[],
   followed: FollowedLog,
-  isOverdue: boolean,
+  isOverdue: (history: string) => boolean,
 ): Course {
   const own = histories.find(({ id }) => id === followed.history);
   const newer = histories.filter((it) =>
@@ -54,10 +54,12 @@ export function courseOf(
   const ofOwnLog = own && others.find((it) => isSameLog(it, own));
   const [head] = isEnded && others.length === 1 ? others : [];
   const rivals = others.filter((it) => it !== ofOwnLog && it !== head);
-  if (own && ofOwnLog && (isEnded || (isOverdue && isAhead(ofOwnLog, own))))
+  if (own && ofOwnLog && (isEnded || (isOverdue(own.id) && isAhead(ofOwnLog, own))))
     return { next: ofOwnLog, rivals, strangers };
-  // An idle source may seem ended until its next segment is due.
-  return { next: isOverdue ? head : undefined, rivals, strangers };
+  // An idle source may seem ended until its next segment is due. It may have gone on in a later history.
+  const overtaken = related.filter((it) => head && isLater(head, it) && !isSameLog(head, it));
+  const isSilent = [followed.history, ...overtaken.map(({ id }) => id)].every(isOverdue);
+  return { next: isSilent ? head : undefined, rivals, strangers };
 }
 
 const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>

@@ -112,12 +112,15 @@ export class Follower {
 
   #setCourse(lookedAt: number): Course {
     const followed = this.#followed as FollowedLog;
-    const isOverdue = lookedAt > this.#view.dueAt(followed.history);
+    const isOverdue = (history: string): boolean => lookedAt > this.#view.dueAt(history);
     const course = courseOf(this.#view.histories, followed, isOverdue);
     // Whoever names the history has decided between it and its rivals.
     const isChosen = this.#told === followed.history;
     this.course = isChosen ? { ...course, rivals: [] } : course;
-    this.notice = isChosen && !isOverdue ? undefined : noticeOf(this.course, followed.history);
+    this.notice =
+      isChosen && !isOverdue(followed.history)
+        ? undefined
+        : noticeOf(this.course, followed.history);
     return this.course;
   }
 

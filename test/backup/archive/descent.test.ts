@@ -145,7 +145,11 @@ test("a standby moves to a relative once its source is overdue, and never to an 
   const { shop, first } = await source();
   const followed = { history: first.history.id, manifest: madeManifest(startMs) };
   const course = async (isOverdue: boolean) => {
-    const { next, strangers } = courseOf((await readArchive(shop)).histories, followed, isOverdue);
+    const { next, strangers } = courseOf(
+      (await readArchive(shop)).histories,
+      followed,
+      () => isOverdue,
+    );
     return [next?.id, strangers.map(({ id }) => id)];
   };
   const emptied = await begin(shop, 40, []);
@@ -157,10 +161,23 @@ test("a standby moves to a relative once its source is overdue, and never to an 
   assert.equal((await course(true))[0], restored.history.id);
 });
 
+test("a standby does not move to a drill while a later history of its source may still grow", async () => {
+  const { shop, first } = await source();
+  const followed = { history: first.history.id, manifest: madeManifest(startMs) };
+  const later = await begin(shop, 40, [first]);
+  await later.write(45);
+  const drill = await begin(shop, 50, [first]);
+  await drill.write(55);
+  const { histories } = await readArchive(shop);
+  assert.equal(courseOf(histories, followed, (id) => id !== later.history.id).next, undefined);
+  assert.equal(courseOf(histories, followed, () => true).next?.id, drill.history.id);
+});
+
 test("a standby moves to a history without a record only if a base proves its descent", async () => {
   const { memory, shop, first } = await source();
   const followed = { history: first.history.id, manifest: madeManifest(startMs) };
-  const next = async () => courseOf((await readArchive(shop)).histories, followed, true).next?.id;
+  const next = async () =>
+    courseOf((await readArchive(shop)).histories, followed, () => true).next?.id;
   const other = await MadeArchiver.begin(shop, { cause: "Replaced" }, 40);
   await other.base(40);
   await other.write(45);
@@ -192,7 +209,7 @@ test("a standby follows the restore of a backup without a history only if that i
     const restored = await begin(shop, 40, [], { origin });
     await restored.write(45);
     const followed = { history: first.history.id, manifest: madeManifest(startMs) };
-    const { next } = courseOf((await readArchive(shop)).histories, followed, true);
+    const { next } = courseOf((await readArchive(shop)).histories, followed, () => true);
     assert.equal(next?.id, isFollowed ? restored.history.id : undefined, `a backup ${kind}`);
   }
 });
@@ -206,7 +223,7 @@ test("a high revision does not make a cluster without parents a relative, also i
     bases: it.bases.map((base) => ({ ...base, manifest: { ...base.manifest, revision: 1e6 } })),
   }));
   const followed = { history: first.history.id, manifest: madeManifest(startMs) };
-  const { next, strangers } = courseOf(histories, followed, true);
+  const { next, strangers } = courseOf(histories, followed, () => true);
   assert.deepEqual([next, strangers.map(({ id }) => id)], [undefined, [recovered.history.id]]);
 });
 

@@ -27,7 +27,7 @@ export function unrecordedLines(all: readonly StoredState[]): (state: StoredStat
     );
     // A tool that was rolled back names the cluster after its cluster ID, whatever lineage it has inherited.
     const byClusterId = isNamedAfterClusterId(state)
-      ? lineWith((it) => clusterIdOf(it) === clusterIdOf(state) && isBefore(it, state))
+      ? lineWith((it) => clusterIdOf(it) === clusterIdOf(state) && areInOrder(it, state))
       : undefined;
     return byLabels ?? byClusterId ?? lineOfLineage(archivedAs.get(state.lineage) ?? state.lineage);
   };
@@ -36,9 +36,9 @@ export function unrecordedLines(all: readonly StoredState[]): (state: StoredStat
 const isNamedAfterClusterId = (state: StoredState): boolean =>
   state.lineage.replace(/-[\da-f]{6}$/, "") === clusterIdOf(state);
 
-/** An emptied cluster has the same cluster ID, and a lower revision. */
-const isBefore = (a: StoredState, b: StoredState): boolean =>
-  sequenceOf(a) < sequenceOf(b) && revisionOf(a) <= revisionOf(b);
+/** Whether the later one has no lower revision. An emptied cluster has the same cluster ID, but fails this. */
+const areInOrder = (a: StoredState, b: StoredState): boolean =>
+  (sequenceOf(a) - sequenceOf(b)) * (revisionOf(a) - revisionOf(b)) >= 0;
 
 /** One cluster may have been saved under one lineage and archived under another. Maps the first to the second. */
 function archiveLineages(all: readonly StoredState[]): ReadonlyMap<string, string> {

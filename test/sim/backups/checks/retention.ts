@@ -91,11 +91,8 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
 }
 
 /** Call it after the troubles have been over for `calmMs`, which is several windows. */
-export function checkBound(
-  { world, ledger, lives, swarm, clocks }: Scene,
-  life: Life,
-  calmMs: number,
-): void {
+export function checkBound(scene: Scene, life: Life, calmMs: number): void {
+  const { world, ledger, lives, swarm, clocks } = scene;
   // What a wrong clock has dated ahead may stay until that time has passed.
   if (clocks.faults.some(({ isBlind, errorMs }) => isBlind && errorMs > 0)) return;
   const left = ledger.backups.filter((it) => it.life === life && it.manifest && !it.goneMs);
@@ -113,9 +110,13 @@ export function checkBound(
     0,
     ...lives.map((it) => (it.isCopy && it.parent === life ? it.endMs : 0)),
   );
-  const old = sound.find(
-    (it) => it.storedMs > forkMs && it.storedMs < limitMs && !last.includes(it) && isDated(it),
-  );
+  // Without an ID, a folder that was put back can pass for its parent until its log differs.
+  const lineOf = (it: StoredBackup | undefined) => it?.manifest?.origin?.line?.id;
+  const isOfParent = (it: StoredBackup): boolean =>
+    life.birth === "rollback" && !haveIds(scene, [life]) && lineOf(it) !== lineOf(sound.at(-1));
+  const old = sound
+    .filter((it) => it.storedMs > forkMs && it.storedMs < limitMs && !last.includes(it))
+    .find((it) => isDated(it) && !isOfParent(it));
   // A log that has lost its record and its bases has no known owner, so nobody may delete it.
   const isOwned = ({ history }: StoredSegment): boolean =>
     !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
