@@ -92,10 +92,14 @@ export function parseRecordKey(
 }
 
 /** The keys of Quoin's own objects are ASCII, so the ends of a range compare with any key as bytes do. */
-export const isAfterStart = (key: string, { after }: ListingRange): boolean =>
-  after === undefined || key > after;
 export const isBeforeEnd = (key: string, { before }: ListingRange): boolean =>
   before === undefined || key < before;
+
+/** Whether a listing of `prefix` with this range has the key, which begins with the prefix. */
+export function isInRange(key: string, prefix: string, range: ListingRange): boolean {
+  if (range.isShallow && key.includes("/", prefix.length)) return false;
+  return (range.after === undefined || key > range.after) && isBeforeEnd(key, range);
+}
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf("/") + 1);
 

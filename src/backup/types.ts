@@ -46,6 +46,8 @@ export interface Destination {
 export interface ListingRange {
   readonly after?: string | undefined;
   readonly before?: string | undefined;
+  /** Leaves out the keys that have a "/" after the prefix. The storage does not look into those folders. */
+  readonly isShallow?: boolean | undefined;
 }
 
 export interface NewObject {

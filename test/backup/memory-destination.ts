@@ -1,7 +1,7 @@
 // An in-memory storage that keeps deleted versions, honours locks, and can be killed before any change.
 
 import { alreadyExists, artifactMissing, BackupError, tooLarge } from "../../src/backup/errors.ts";
-import { isAfterStart, isBeforeEnd } from "../../src/backup/object-keys.ts";
+import { isInRange } from "../../src/backup/object-keys.ts";
 import type {
   Destination,
   HiddenObject,
@@ -123,9 +123,7 @@ const listed = (
   range: ListingRange,
 ): StoredObject[] =>
   [...objects]
-    .filter(
-      ([key]) => key.startsWith(prefix) && isAfterStart(key, range) && isBeforeEnd(key, range),
-    )
+    .filter(([key]) => key.startsWith(prefix) && isInRange(key, prefix, range))
     .map(([key, kept]) => [Buffer.from(key), key, kept] as const)
     .sort(([a], [b]) => Buffer.compare(a, b))
     .map(([, key, { bytes, modifiedMs }]) => ({ key, sizeBytes: bytes.byteLength, modifiedMs }));

@@ -2,7 +2,6 @@
 
 import { isOf, isRefusedListing } from "../errors.ts";
 import {
-  archivePrefix,
   assertKey,
   hasArtifactName,
   manifestKey,
@@ -72,15 +71,8 @@ export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[
 /** Backups that are read at a time. */
 const readsAtATime = 8;
 
-/** Lists what precedes a cluster's archive and what follows it, because the archive may have very many objects. */
-async function* withoutArchive<T>(
-  prefix: string,
-  list: (range: ListingRange) => AsyncIterable<T>,
-): AsyncGenerator<T> {
-  if (!prefix.endsWith("/")) return yield* list({});
-  yield* list({ before: archivePrefix(prefix) });
-  yield* list({ after: `${archivePrefix(prefix)}z` });
-}
+/** A cluster's backups lie directly in its folder. The archive below may have very many objects and delete markers. */
+const withoutArchive = (prefix: string): ListingRange => ({ isShallow: prefix.endsWith("/") });
 
 /** The backups below `prefix`, in order of their keys. Other objects are ignored. */
 export async function readCatalog(
@@ -88,7 +80,7 @@ export async function readCatalog(
   prefix: string,
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup[]> {
-  const objects = withoutArchive(prefix, (range) => destination.list(prefix, range));
+  const objects = destination.list(prefix, withoutArchive(prefix));
   const visible = await grouped(objects, hasArtifactName);
   const all = withHidden(visible, await grouped(hidden, hasArtifactName));
   const backups: StoredBackup[] = [];
@@ -137,9 +129,7 @@ export async function hiddenIfAllowed(
   warn: (problem: string) => void,
 ): Promise<HiddenObject[]> {
   try {
-    return await Array.fromAsync(
-      withoutArchive(prefix, (range) => destination.listHidden(prefix, range)),
-    );
+    return await Array.fromAsync(destination.listHidden(prefix, withoutArchive(prefix)));
   } catch (error) {
     if (!isOf(error, ["AccessDenied"])) throw error;
     warn(error.message);

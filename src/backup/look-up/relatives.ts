@@ -11,7 +11,7 @@ import {
 import { readRecord } from "../catalog/records.ts";
 import { isOf, isRefusedListing } from "../errors.ts";
 import { type Folder, type PlannedState, relativeTest } from "../graph/index.ts";
-import { archivePrefix, isClusterPrefix, parseRecordKey } from "../object-keys.ts";
+import { isClusterPrefix, parseRecordKey } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 
 export interface Relatives {
@@ -79,9 +79,7 @@ export async function samplesOf(destination: Destination, prefix: string): Promi
     const record = await readHistoryRecord(place, id);
     if (record !== undefined && "id" in record) samples.push(record);
   }
-  const objects = await Array.fromAsync(
-    destination.list(prefix, { before: archivePrefix(prefix) }),
-  );
+  const objects = await Array.fromAsync(destination.list(prefix, { isShallow: true }));
   const last = objects
     .map(({ key }) => parseRecordKey(key))
     .findLast((it) => it?.role === "manifest");

@@ -16,7 +16,7 @@ import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
 import { choose } from "../choice/choose.ts";
 import { isOf } from "../errors.ts";
 import { type Graph, graphOf, isLater, liveHistories, liveLogs, select } from "../graph/index.ts";
-import { archivePrefix, hasArtifactName, parseRecordKey } from "../object-keys.ts";
+import { hasArtifactName, parseRecordKey } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { StandbyPosition } from "./reach.ts";
 
@@ -85,10 +85,10 @@ export class ArchiveView {
 
   async #hasNewBackup(): Promise<boolean> {
     const { destination, prefix } = this.store;
-    const newest = this.catalog.backups.findLast(({ key }) => key < archivePrefix(prefix));
+    const newest = this.catalog.backups.at(-1);
     const known = new Set([newest?.artifact, ...(newest?.records ?? [])].map((it) => it?.key));
     // Without its last letter, the key itself is listed too.
-    const range = { after: newest?.key.slice(0, -1), before: archivePrefix(prefix) };
+    const range = { after: newest?.key.slice(0, -1), isShallow: true };
     for await (const { key } of destination.list(prefix, range)) {
       if (!known.has(key) && hasArtifactName(parseRecordKey(key)?.artifact ?? key)) return true;
     }

@@ -195,6 +195,19 @@ function checkListing(check: Check): void {
     }
   });
 
+  check("a shallow list() leaves out what is in folders", async ({ destination }) => {
+    const keys = ["a/1.db", "a/2.db", "a/archive/log/x", "a/archive/y", "a/z.db", "b/deep/x"];
+    for (const it of keys) await put(destination, it, text(it));
+    const shallow = (prefix: string, after?: string): Promise<string[]> =>
+      Array.fromAsync(destination.list(prefix, { after, isShallow: true }), (it) => it.key);
+    assert.deepEqual(await shallow("a/"), ["a/1.db", "a/2.db", "a/z.db"]);
+    assert.deepEqual(await shallow("a/", "a/1.db"), ["a/2.db", "a/z.db"]);
+    assert.deepEqual(await shallow("a/archive/"), ["a/archive/y"]);
+    for (const prefix of ["", "a", "b/", "nothing/"]) assert.deepEqual(await shallow(prefix), []);
+    await destination.delete("a/archive/y");
+    assert.deepEqual(await Array.fromAsync(destination.listHidden("a/", { isShallow: true })), []);
+  });
+
   check(
     "folders() has the folders directly below the prefix, in order",
     async ({ destination }) => {

@@ -65,7 +65,7 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
     },
     upload: (key, id, lock) => upload(client.getBlockBlobClient(key), id, lock),
     hiddenListings: ["versions"],
-    async page(prefix, listing, token, abortSignal, startFrom) {
+    async page(prefix, listing, token, abortSignal, { after: startFrom, isShallow }) {
       const all = listing === "versions";
       const wanted = {
         prefix,
@@ -74,10 +74,9 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
         abortSignal,
         ...(startFrom && { startFrom }),
       };
-      const blobs =
-        listing === "folders"
-          ? client.listBlobsByHierarchy("/", wanted)
-          : client.listBlobsFlat(wanted);
+      const blobs = isShallow
+        ? client.listBlobsByHierarchy("/", wanted)
+        : client.listBlobsFlat(wanted);
       const pages = blobs.byPage({ maxPageSize: 1000, ...(token && { continuationToken: token }) });
       const { value: page } = await pages.next().catch((error: unknown) => {
         // If the endpoint names a container, the listing is taken as a request about a blob in it.

@@ -6,8 +6,8 @@ import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import {
   assertKey,
   assertPrefix,
-  isAfterStart,
   isBeforeEnd,
+  isInRange,
   temporaryStart,
 } from "../../object-keys.ts";
 import type {
@@ -182,7 +182,7 @@ export class CloudDestination implements Destination {
 
   async folders(prefix: string): Promise<string[]> {
     const found: string[] = [];
-    for await (const { folders = [] } of this.#pages(prefix, "folders", {})) {
+    for await (const { folders = [] } of this.#pages(prefix, "live", { isShallow: true })) {
       for (const it of folders) found.push(it.slice(this.#root.length));
     }
     return sortedFolders(prefix, found);
@@ -257,10 +257,9 @@ export class CloudDestination implements Destination {
     let token: string | undefined;
     do {
       // A page may be empty although more follow.
-      const page = await this.#page(prefix, listing, token, this.#signal, range.after);
+      const page = await this.#page(prefix, listing, token, this.#signal, range);
       const [live, hidden] = [this.#own(page.live), this.#own(page.hidden)];
-      const isWanted = ({ key }: StoredObject) =>
-        isAfterStart(key, range) && isBeforeEnd(key, range);
+      const isWanted = ({ key }: StoredObject) => isInRange(key, prefix, range);
       yield { ...page, live: live.filter(isWanted), hidden: hidden.filter(isWanted) };
       token = [...live, ...hidden].every(({ key }) => isBeforeEnd(key, range))
         ? page.next
@@ -273,11 +272,12 @@ export class CloudDestination implements Destination {
     listing: Listing,
     token: string | undefined,
     signal: AbortSignal | undefined,
-    after?: string,
+    { after, isShallow }: ListingRange = {},
   ): Promise<ListedPage> {
+    const range = { after: after && this.#root + after, isShallow };
     try {
       const page = await this.#session.try("list objects", signal, (it) =>
-        this.#service.page(this.#root + prefix, listing, token, it, after && this.#root + after),
+        this.#service.page(this.#root + prefix, listing, token, it, range),
       );
       this.#hasBucket = true;
       return page;

@@ -2,7 +2,7 @@
 
 import type { Readable } from "node:stream";
 import { BackupError, type BackupErrorCode } from "../../errors.ts";
-import type { HiddenObject, Lock, StoredObject } from "../../types.ts";
+import type { HiddenObject, ListingRange, Lock, StoredObject } from "../../types.ts";
 
 /** Keys include the destination's prefix. A tag identifies an object's content. */
 export interface CloudService {
@@ -19,8 +19,8 @@ export interface CloudService {
     listing: Listing,
     token: string | undefined,
     signal: AbortSignal,
-    /** Keys before this one may be left out. */
-    from?: string,
+    /** Keys before `after` may be left out. A shallow page has `folders`. */
+    range: Omit<ListingRange, "before">,
   ): Promise<ListedPage>;
   /** The listings that together have all hidden objects. */
   readonly hiddenListings: readonly Listing[];
@@ -32,8 +32,7 @@ export interface CloudService {
   close(): void;
 }
 
-/** "folders" is "live" with the delimiter "/". */
-export type Listing = "live" | "folders" | "versions" | "softDeleted";
+export type Listing = "live" | "versions" | "softDeleted";
 
 export interface ObjectFacts {
   readonly tag: string;

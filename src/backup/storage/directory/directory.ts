@@ -9,8 +9,8 @@ import { throwIfInterrupted } from "../../interruption.ts";
 import {
   assertKey,
   assertPrefix,
-  isAfterStart,
   isBeforeEnd,
+  isInRange,
   temporaryStart,
 } from "../../object-keys.ts";
 import type {
@@ -111,9 +111,10 @@ export class DirectoryDestination implements Destination {
 
   async *list(prefix: string, range: ListingRange = {}): AsyncIterable<StoredObject> {
     await this.#doing(`list ${prefix}`, () => this.#assertRoot());
-    for await (const { key, path } of this.#walk(prefix, (name) => !isUnfinished(name))) {
+    const files = this.#walk(prefix, (name) => !isUnfinished(name), range.isShallow);
+    for await (const { key, path } of files) {
       if (!isBeforeEnd(key, range)) return;
-      if (!isAfterStart(key, range)) continue;
+      if (!isInRange(key, prefix, range)) continue;
       const found = await this.#doing(`list ${key}`, () => statOrNothing(path));
       // The folder has changed since it was read. A later file may have taken this one's place.
       if (found === undefined) return yield* this.list(prefix, { ...range, after: key });
@@ -234,6 +235,7 @@ export class DirectoryDestination implements Destination {
   async *#walk(
     prefix: string,
     passes: (name: string) => boolean,
+    isShallow = false,
   ): AsyncGenerator<{ key: string; path: string }> {
     assertPrefix(prefix);
     // A stack for a depth-first walk. Directories end in "/".
@@ -246,7 +248,7 @@ export class DirectoryDestination implements Destination {
       }
       const entries = await this.#doing(`list ${next}`, () => this.#entries(path));
       const below = entries
-        .filter((it) => it.isDirectory() || (it.isFile() && passes(it.name)))
+        .filter((it) => (it.isDirectory() ? !isShallow : it.isFile() && passes(it.name)))
         .filter((it) => (next + it.name).startsWith(prefix) || isUnfinished(it.name))
         .map((it) => next + it.name + (it.isDirectory() ? "/" : ""))
         .sort((a, b) => Buffer.compare(Buffer.from(b), Buffer.from(a)));

@@ -98,12 +98,13 @@ function gcsService(options: GcsOptions, env: Variables): CloudService {
     upload: (key, id, lock) =>
       upload(send, `${endpoint}/upload/storage/v1/b/${bucket}/o`, key, id, lock),
     hiddenListings: ["softDeleted", "versions"],
-    async page(prefix, listing, pageToken, signal, startOffset) {
+    async page(prefix, listing, pageToken, signal, { after: startOffset, isShallow }) {
       const queryParameters = {
         prefix,
         pageToken,
         ...(startOffset && { startOffset }),
-        ...(listing === "folders" ? { delimiter: "/" } : listing !== "live" && { [listing]: true }),
+        ...(isShallow && { delimiter: "/" }),
+        ...(listing !== "live" && { [listing]: true }),
       };
       type List = {
         kind?: string;

@@ -8,7 +8,7 @@ import {
   type ListObjectVersionsCommandInput,
 } from "@aws-sdk/client-s3";
 import { BackupError, isOf } from "../../errors.ts";
-import { isAfterStart, isBeforeEnd } from "../../object-keys.ts";
+import { isBeforeEnd, isInRange } from "../../object-keys.ts";
 import type { HiddenObject, ListingRange, StoredObject } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
 import { described, isAbsent, isNotImplemented } from "./errors.ts";
@@ -85,13 +85,16 @@ function isPastEnd(
   return beyond >= 0 && keys.slice(beyond).every((key) => !isBeforeEnd(key, range));
 }
 
+const delimiterOf = ({ isShallow }: ListingRange): "/" | undefined => (isShallow ? "/" : undefined);
+
 async function* livePages(
   session: S3Session,
   prefix: string,
-  { StartAfter, Delimiter }: { readonly StartAfter?: string; readonly Delimiter?: "/" },
+  range: ListingRange,
 ): AsyncGenerator<ListObjectsV2CommandOutput> {
+  const Delimiter = delimiterOf(range);
   let from: { StartAfter: string | undefined } | { ContinuationToken: string | undefined } = {
-    StartAfter,
+    StartAfter: range.after && session.objectKey(range.after),
   };
   for (;;) {
     const input = { ...session.below(prefix), Delimiter, ...from };
@@ -111,7 +114,7 @@ async function* livePages(
 
 export async function foldersBelow(session: S3Session, prefix: string): Promise<string[]> {
   const found: string[] = [];
-  for await (const { CommonPrefixes = [] } of livePages(session, prefix, { Delimiter: "/" })) {
+  for await (const { CommonPrefixes = [] } of livePages(session, prefix, { isShallow: true })) {
     for (const { Prefix = "" } of CommonPrefixes) found.push(session.keyOf(Prefix) ?? "");
   }
   return sortedFolders(prefix, found);
@@ -124,8 +127,7 @@ export async function* liveObjects(
   warn: (problem: string) => void,
 ): AsyncGenerator<StoredObject> {
   const found = new Map<string, StoredObject>();
-  const start = range.after !== undefined && { StartAfter: session.objectKey(range.after) };
-  for await (const { Contents = [] } of livePages(session, prefix, { ...start })) {
+  for await (const { Contents = [] } of livePages(session, prefix, range)) {
     for (const row of Contents) {
       const object = storedObject(session, row);
       if (object) found.set(object.key, object);
@@ -133,7 +135,7 @@ export async function* liveObjects(
     if (isPastEnd(session, Contents, range)) break;
   }
   if (session.isSeaweedFs) await addLatestVersions(versions(session, prefix, range), found, warn);
-  yield* inOrder(found, range);
+  yield* inOrder(found, prefix, range);
 }
 
 /**
@@ -167,7 +169,7 @@ export async function* hiddenObjects(
     if (version === undefined) alive.add(object.key);
     else if (!newest.has(object.key)) newest.set(object.key, { ...object, version });
   }
-  yield* inOrder(newest, range).filter(({ key }) => !alive.has(key));
+  yield* inOrder(newest, prefix, range).filter(({ key }) => !alive.has(key));
 }
 
 /** The versions of a key come newest first. The latest has no `oldVersion`. */
@@ -178,7 +180,11 @@ async function* versions(
 ): AsyncGenerator<{ readonly object: StoredObject; readonly oldVersion: string | undefined }> {
   const doing = `list the versions of ${prefix || "its objects"} (s3:ListBucketVersions)`;
   const start = range.after !== undefined && { KeyMarker: session.objectKey(range.after) };
-  let input: ListObjectVersionsCommandInput = { ...session.below(prefix), ...start };
+  let input: ListObjectVersionsCommandInput = {
+    ...session.below(prefix),
+    Delimiter: delimiterOf(range),
+    ...start,
+  };
   for (;;) {
     const page = await requestPage(session, doing, prefix, (client, options) =>
       client
@@ -216,8 +222,9 @@ function storedObject(
 /** SeaweedFS lists in an order of its own. */
 const inOrder = <T extends StoredObject>(
   objects: ReadonlyMap<string, T>,
+  prefix: string,
   range: ListingRange,
 ): T[] =>
   [...objects.values()]
-    .filter(({ key }) => isAfterStart(key, range) && isBeforeEnd(key, range))
+    .filter(({ key }) => isInRange(key, prefix, range))
     .sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));

@@ -7,7 +7,7 @@ import {
   tooLarge,
 } from "../../../../src/backup/errors.ts";
 import { throwIfInterrupted } from "../../../../src/backup/interruption.ts";
-import { isAfterStart, isBeforeEnd } from "../../../../src/backup/object-keys.ts";
+import { isInRange } from "../../../../src/backup/object-keys.ts";
 import type { Destination, ListingRange, StoredObject } from "../../../../src/backup/types.ts";
 import type { SimRandom } from "../../random.ts";
 import type { Program } from "../program.ts";
@@ -153,7 +153,7 @@ export class Storage {
   #page(prefix: string, range: ListingRange): StoredObject[] {
     const found: StoredObject[] = [];
     for (const [key, { bytes, modifiedMs }] of this.#objects) {
-      if (key.startsWith(prefix) && isAfterStart(key, range) && isBeforeEnd(key, range))
+      if (key.startsWith(prefix) && isInRange(key, prefix, range))
         found.push({ key, sizeBytes: bytes.length, modifiedMs });
     }
     return found.sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, this.#scene.swarm.pageKeys);
