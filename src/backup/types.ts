@@ -15,8 +15,11 @@ export interface Destination {
    * AlreadyExists if the key exists.
    */
   create(key: string, options: NewObject): Promise<ObjectWriter>;
-  /** The object in pieces, or the `version` of a hidden one. Rejects with code ArtifactMissing. */
-  read(key: string, version?: string): AsyncIterable<Uint8Array>;
+  /**
+   * The object in pieces, or the `version` of a hidden one. Rejects with code ArtifactMissing.
+   * `signal` ends the waits and retries of this one read.
+   */
+  read(key: string, version?: string, signal?: AbortSignal): AsyncIterable<Uint8Array>;
   /** Reads an object of at most `maxBytes` into memory. Undefined if it does not exist. */
   readSmall(key: string, maxBytes: number, version?: string): Promise<Uint8Array | undefined>;
   /** Writes a small object at once. Rejects with code AlreadyExists if the key has other bytes. */

@@ -20,6 +20,7 @@ import {
   type Segment,
   segmentKeyStart,
 } from "./names.ts";
+import { type OpenSegment, readAhead } from "./read-ahead.ts";
 
 /** A history, with the segments that are known so far in order of their keys. */
 export interface HistoryLog extends HistoryOwner {
@@ -67,9 +68,10 @@ export async function* framesOf(
   { destination, onFrame }: ArchivePlace,
   history: HistoryOwner,
   segment: Segment,
+  stored: AsyncIterable<Uint8Array> = destination.read(segment.key),
 ): AsyncGenerator<SegmentFrame> {
   let end: HistoryEnd | undefined;
-  for await (const frame of framesIn(segment.key, destination.read(segment.key))) {
+  for await (const frame of framesIn(segment.key, stored)) {
     const { header } = frame;
     if (header.history !== history.id)
       throw new SegmentDamage("a frame belongs to another history");
@@ -158,53 +160,63 @@ export async function* readBatches(
   const failed = new Set<string>();
   let damage: { readonly segment: Segment; readonly error: SegmentDamage } | undefined;
   let sealed: { readonly segment: Segment; readonly error: BackupError } | undefined;
-  let next = coverOf(history.segments);
+  let { segments } = history;
   let isListingFresh = false;
   while (cursor.last.index < through) {
     const { index } = cursor.last;
-    const segment = next(index, failed);
-    if (segment === undefined) {
+    const path = pathOf(segments, index, through, failed);
+    if (path.length === 0) {
       if (isListingFresh)
         throw sealed && sealed.segment.last > index
           ? sealed.error
           : cannotGoOn(history, cursor, damage);
-      next = coverOf(await pollSegments(store, history.id, { last: index + 1 }));
+      segments = await pollSegments(store, history.id, { last: index + 1 });
       isListingFresh = true;
       continue;
     }
-    try {
-      yield* batchesOf(store, history, segment, cursor, through);
-      isListingFresh = false;
-    } catch (error) {
-      if (error instanceof SegmentDamage) damage = { segment, error };
-      else if (isOf(error, ["ArtifactMissing"])) isListingFresh = false;
-      else if (!isOf(error, ["KeyMissing"])) throw error;
-      else if (segment.last > (sealed?.segment.last ?? 0)) sealed = { segment, error };
-      failed.add(segment.key);
+    for (const open of readAhead(store.destination, path)) {
+      const { segment } = open;
+      try {
+        yield* batchesOf(store, history, open, cursor, through);
+        isListingFresh = false;
+      } catch (error) {
+        if (error instanceof SegmentDamage) damage = { segment, error };
+        else if (isOf(error, ["ArtifactMissing"])) isListingFresh = false;
+        else if (!isOf(error, ["KeyMissing"])) throw error;
+        else if (segment.last > (sealed?.segment.last ?? 0)) sealed = { segment, error };
+        failed.add(segment.key);
+        break;
+      }
     }
   }
 }
 
-/** Finds the segment that leads furthest from an index. The index must not fall between calls. */
-function coverOf(
+/** The segments to read after the entry `after`, until `through` or a hole. Each is the one that leads furthest. */
+function pathOf(
   segments: readonly Segment[],
-): (index: number, failed: ReadonlySet<string>) => Segment | undefined {
-  const waiting = segments.toSorted((a, b) => b.after - a.after);
-  let begun: Segment[] = [];
-  return (index, failed) => {
-    while ((waiting.at(-1)?.after ?? Number.POSITIVE_INFINITY) <= index)
-      begun.push(waiting.pop() as Segment);
-    begun = begun
-      .filter(({ last, key }) => last > index && !failed.has(key))
-      .sort((a, b) => b.last - a.last);
-    return begun[0];
-  };
+  after: number,
+  through: number,
+  failed: ReadonlySet<string>,
+): Segment[] {
+  const waiting = segments.filter(({ key }) => !failed.has(key)).sort((a, b) => b.after - a.after);
+  const path: Segment[] = [];
+  for (let index = after; index < through; ) {
+    let furthest: Segment | undefined;
+    while ((waiting.at(-1)?.after ?? Number.POSITIVE_INFINITY) <= index) {
+      const segment = waiting.pop() as Segment;
+      if (segment.last > (furthest?.last ?? index)) furthest = segment;
+    }
+    if (furthest === undefined) break;
+    path.push(furthest);
+    index = furthest.last;
+  }
+  return path;
 }
 
 async function* batchesOf(
   store: ArchiveStore,
   history: HistoryOwner,
-  segment: Segment,
+  { segment, stored }: OpenSegment,
   cursor: ReadCursor,
   through: number,
 ): AsyncGenerator<quoinpb.LogBatch> {
@@ -215,7 +227,7 @@ async function* batchesOf(
       history.id,
     );
   };
-  for await (const frame of framesOf(store, history, segment)) {
+  for await (const frame of framesOf(store, history, segment, stored)) {
     const { after, last, endMs } = frame.header;
     assertSame(after);
     assertSame(last);

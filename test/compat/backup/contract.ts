@@ -140,6 +140,13 @@ function checkWriting(check: Check): void {
     },
   );
 
+  check("the signal of one read() ends that read, and no other", async ({ destination }) => {
+    await put(destination, key, text("x"));
+    const chunks = destination.read(key, undefined, AbortSignal.abort());
+    await assert.rejects(Array.fromAsync(chunks), { code: "Interrupted" });
+    assert.equal(String(await get(destination, key)), "x");
+  });
+
   check("writeSmall() never replaces, and readSmall() is bounded", async (opened) => {
     const { destination } = opened;
     assert.equal(await destination.readSmall(key, 10), undefined);
@@ -206,6 +213,13 @@ function checkListing(check: Check): void {
     for (const prefix of ["", "a", "b/", "nothing/"]) assert.deepEqual(await shallow(prefix), []);
     await destination.delete("a/archive/y");
     assert.deepEqual(await Array.fromAsync(destination.listHidden("a/", { isShallow: true })), []);
+  });
+
+  check("a list() that begins in one folder goes on in the next", async ({ destination }) => {
+    const keys = ["a/h/log/1", "a/h/log/3", "a/h/proofs/0", "a/h/sealed/0", "a/i/log/0"];
+    for (const it of keys) await put(destination, it, text(it));
+    const rest = destination.list("a/h/", { after: "a/h/log/2" });
+    assert.deepEqual(await Array.fromAsync(rest, (it) => it.key), keys.slice(1, 4));
   });
 
   check(

@@ -21,7 +21,7 @@ import type {
 } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
 import { LockChecks } from "../remote/lock-checks.ts";
-import { untilCleanedUp } from "../remote/retry.ts";
+import { eitherSignal, untilCleanedUp } from "../remote/retry.ts";
 import { writeOnce } from "../write-once.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
 import { brokenOff, CloudSession } from "./session.ts";
@@ -87,9 +87,10 @@ export class CloudDestination implements Destination {
     return partWriter(send, cancel, partBytes);
   }
 
-  async *read(key: string, version?: string): AsyncGenerator<Uint8Array> {
+  async *read(key: string, version?: string, own?: AbortSignal): AsyncGenerator<Uint8Array> {
     assertKey(key);
-    const [doing, signal] = [`read ${key}`, this.#signal];
+    const doing = `read ${key}`;
+    const signal = eitherSignal(this.#signal, own);
     let at = 0;
     let first:
       | { readonly tag: string | undefined; readonly length: number | undefined }

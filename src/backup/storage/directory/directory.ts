@@ -65,11 +65,12 @@ export class DirectoryDestination implements Destination {
     });
   }
 
-  async *read(key: string): AsyncIterable<Uint8Array> {
+  async *read(key: string, _version?: string, signal?: AbortSignal): AsyncIterable<Uint8Array> {
     const path = this.#path(key);
     const file = await this.#doing(`read ${key}`, () => this.#open(path, key));
     try {
       for (;;) {
+        throwIfInterrupted(signal);
         const chunk = await this.#doing(`read ${key}`, async () => {
           const buffer = Buffer.allocUnsafeSlow(readBytes);
           const { bytesRead } = await file.read(buffer, 0, readBytes);

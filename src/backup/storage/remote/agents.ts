@@ -20,7 +20,8 @@ export interface Agents {
 export function httpAgents(env: Variables, ca?: string): Agents {
   const common = {
     keepAlive: true,
-    maxSockets: 8,
+    // A restore reads that many segments at a time.
+    maxSockets: 16,
     lookup: dialLookup,
     proxyEnv: proxyVariables(env),
   };

@@ -59,6 +59,12 @@ export async function retry<T, A = never>(
   }
 }
 
+/** Aborts when the Job's signal or a single request's does. */
+export const eitherSignal = (
+  job: AbortSignal | undefined,
+  own: AbortSignal | undefined,
+): AbortSignal | undefined => (job && own ? AbortSignal.any([job, own]) : (job ?? own));
+
 const cleanUpMs = 10_000;
 
 /** The signal for a deletion: the Job's, or a short timeout if that has already aborted. */

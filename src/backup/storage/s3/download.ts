@@ -18,13 +18,14 @@ export async function* download(
   session: S3Session,
   key: string,
   uri: string,
-  version?: string,
+  version: string | undefined,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array> {
   const doing = `read ${key}`;
   let at = 0;
   let identity: { readonly etag: string | undefined; readonly sizeBytes: number } | undefined;
   for (let breaks = 0; ; breaks++) {
-    const answer = await get(session, key, uri, at, identity?.etag, version);
+    const answer = await get(session, key, uri, at, identity?.etag, version, signal);
     identity ??= { etag: answer.ETag, sizeBytes: sizeOf(answer, uri) };
     let failure: BackupError | undefined;
     try {
@@ -34,13 +35,13 @@ export async function* download(
         yield chunk;
       }
     } catch (error) {
-      throwIfInterrupted(session.signal);
+      throwIfInterrupted(signal);
       failure = session.error(error, doing);
       if (!failure.transient) throw failure;
     }
     if (at >= identity.sizeBytes) return;
     if (breaks >= breaksMax) throw failure ?? session.error(endedEarly(at), doing);
-    await backOff(pauseMs, session.signal);
+    await backOff(pauseMs, signal);
   }
 }
 
@@ -78,6 +79,7 @@ async function get(
   at: number,
   etag: string | undefined,
   VersionId: string | undefined,
+  signal: AbortSignal | undefined,
 ): Promise<GetObjectCommandOutput> {
   const input = {
     Bucket: session.bucket,
@@ -89,7 +91,7 @@ async function get(
   const answer = await session.try(
     `read ${key}`,
     (client, options) => client.send(new GetObjectCommand(input), options),
-    { answer: refusalOf },
+    { signal, answer: refusalOf },
   );
   if (answer === "Absent") throw artifactMissing(key, uri);
   const isSame = answer !== "Changed" && (etag === undefined || answer.ETag === etag);

@@ -21,7 +21,7 @@ import type {
   StoredObject,
 } from "../../types.ts";
 import type { Variables } from "../kind.ts";
-import { type Timing, untilCleanedUp } from "../remote/retry.ts";
+import { eitherSignal, type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, isRefusal, nameOf, statusOf } from "./errors.ts";
 import { foldersBelow, hiddenObjects, liveObjects, requestPage } from "./listing.ts";
@@ -77,9 +77,15 @@ export class S3Destination implements Destination {
     return new S3Upload(this.#session, key, object);
   }
 
-  read(key: string, version?: string): AsyncIterable<Uint8Array> {
+  read(key: string, version?: string, signal?: AbortSignal): AsyncIterable<Uint8Array> {
     assertKey(key);
-    return download(this.#session, key, this.uri, version);
+    return download(
+      this.#session,
+      key,
+      this.uri,
+      version,
+      eitherSignal(this.#session.signal, signal),
+    );
   }
 
   async readSmall(
