@@ -11,6 +11,18 @@ import type { HeldState } from "./replica.ts";
 /** For the new member's log and the engine's last flush. The engine's files are linked, and not copied. */
 const finishBytes = 32 * 2 ** 20;
 
+/** A standby that needs longer for a round would make the writes pause for that long. */
+const roundMsMax = 5000;
+
+/** Why a standby with such a round answers no handover. Undefined if it is quick enough. */
+export function slownessOf(roundMs: number): string | undefined {
+  if (roundMs < roundMsMax) return undefined;
+  return (
+    `This standby does not answer the handover, because its last look at the storage and the replay took over ${roundMsMax / 1000} s. ` +
+    "The source's writes would pause for that long. If that lasts, check the storage's speed and the standby's CPU."
+  );
+}
+
 export class Fitness {
   readonly #options: StandbyOptions;
   readonly #machine: RestoreMachine;

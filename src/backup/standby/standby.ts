@@ -15,7 +15,7 @@ import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { rest } from "../wake.ts";
 import { afterFailure, type Decision, decide, isLastLook, type RoundFacts } from "./decision.ts";
-import { Fitness } from "./fitness.ts";
+import { Fitness, slownessOf } from "./fitness.ts";
 import { Follower } from "./follower.ts";
 import { type Missed, MissedWrites } from "./missed.ts";
 import {
@@ -34,8 +34,6 @@ type StandbyJob = Job & { readonly destination: ImpatientDestination };
 
 /** A storage retries for minutes, and the status must not wait for that. */
 const slowStorageMs = 15_000;
-/** A standby that needs longer for a round would make the writes pause for that long. */
-const fitRoundMsMax = 5000;
 const storageFailures = [
   "DestinationUnreachable",
   "DestinationFailed",
@@ -96,6 +94,8 @@ class StandbyRun {
   #missed: Missed | undefined;
   /** Why the last round failed. */
   #problem: string | undefined;
+  /** Set if the last round was too slow for a handover. */
+  #slowness: string | undefined;
   /** Whether the last round found nothing to load. */
   #isWaiting = false;
   /** When the last round began that has ended, by performance.now(). */
@@ -223,7 +223,8 @@ class StandbyRun {
     await this.#follower.catchUp(lookedAt);
     const { held } = this.#replica;
     if (held !== undefined) {
-      const isQuick = performance.now() - lookedAt < fitRoundMsMax;
+      this.#slowness = slownessOf(performance.now() - lookedAt);
+      const isQuick = this.#slowness === undefined;
       await takeover.follow(held, this.#file.awaited, isQuick && this.#fitness.hasQuotaFor(held));
     }
     return {
@@ -315,6 +316,7 @@ class StandbyRun {
       (this.#missed?.successor && this.#missed.lacks) ??
       this.#takeover.obstacle ??
       (held && this.#lockOut(held)) ??
+      (held && this.#file.awaited && !this.#isPromoting ? this.#slowness : undefined) ??
       (this.#isWaiting && held === undefined && view.histories.every((it) => !it.stretches[0])
         ? `${uriOf(store.destination, store.prefix)} has no archived log with a base yet.`
         : undefined);
