@@ -46,6 +46,6 @@ for (const kind of remoteKinds) {
 
     bucket.requests = 0;
     assert.equal((await readCatalog(destination, prefix)).length, 1);
-    assert.equal(bucket.requests, 2, "one listing and the manifest");
+    assert.equal(bucket.requests, 2, "the backups, and the folders beside them");
   });
 }

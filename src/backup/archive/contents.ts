@@ -8,21 +8,20 @@ import {
   type WholeBackup,
 } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
-import { archivePrefix } from "../object-keys.ts";
-import type { Manifest, StoredObject } from "../types.ts";
+import { cachedReads } from "../catalog/record-cache.ts";
+import type { Manifest } from "../types.ts";
 import {
+  type FoundHistory,
   type HistoryOwner,
   type HistoryRecord,
   readHistoryRecord,
   timeOfBase,
 } from "./history-record.ts";
+import { type ArchiveListing, type HistoryObjects, listArchive } from "./listing.ts";
 import {
   type ArchivePlace,
+  historiesPrefix,
   historyKey,
-  historyOfKey,
-  parseProofName,
-  parseSealedName,
-  parseSegment,
   rejectionKey,
   type Segment,
 } from "./names.ts";
@@ -82,34 +81,33 @@ export interface ArchiveContents {
   readonly newer: readonly { readonly key: string; readonly format: string }[];
 }
 
-/** The objects of one history. */
-interface HistoryObjects {
-  hasRecord: boolean;
-  readonly segments: Segment[];
-  readonly proofs: StoredProof[];
-  readonly rejections: string[];
-  readonly sealed: string[];
-}
-
-const noObjects = (): HistoryObjects => ({
-  hasRecord: false,
-  segments: [],
-  proofs: [],
-  rejections: [],
-  sealed: [],
-});
-
-/** One listing of the archive, and one read for each history. Reads the backups too, unless they are given. */
+/** One listing of the archive, and one read for each new history. Reads the backups too, unless they are given. */
 export async function readArchive(
   place: ArchivePlace,
   known?: readonly StoredBackup[],
 ): Promise<ArchiveContents> {
   const backups = known ?? (await readCatalog(place.destination, place.prefix));
+  return await contentsOfListing(place, await listArchive(place), backups);
+}
+
+/** Reads the records that the listing names. */
+export async function contentsOfListing(
+  place: ArchivePlace,
+  listing: ArchiveListing,
+  backups: readonly StoredBackup[],
+): Promise<ArchiveContents> {
   const whole = backups.filter(hasManifest);
   const histories: ArchivedHistory[] = [];
   const newer: ArchiveContents["newer"][number][] = [];
-  for (const [id, objects] of await listArchive(place)) {
-    const record = objects.hasRecord ? await readHistoryRecord(place, id) : undefined;
+  const listed = new Set([...listing.values()].flatMap(({ record }) => record?.key ?? []));
+  const cached = cachedReads<FoundHistory>(
+    place.destination,
+    historiesPrefix(place.prefix),
+    listed,
+  );
+  for (const [id, objects] of listing) {
+    const record =
+      objects.record && (await cached(objects.record, () => readHistoryRecord(place, id)));
     if (record !== undefined && "newerFormat" in record) {
       newer.push({ key: historyKey(place.prefix, id), format: record.newerFormat });
       continue;
@@ -117,45 +115,18 @@ export async function readArchive(
     const named = whole.filter(({ manifest }) => manifest.archive?.histories.includes(id));
     const owner = record ?? (named[0] && ownerByBase(id, named[0].manifest));
     if (owner === undefined) continue;
-    const newest = objects.proofs.pop();
-    if (newest)
-      objects.proofs.push(
-        newest.hasPassed ? newest : { ...newest, problem: await readProblem(place, newest) },
-      );
+    const newest = objects.proofs.at(-1);
+    const proofs =
+      newest === undefined || newest.hasPassed
+        ? objects.proofs
+        : objects.proofs.with(-1, { ...newest, problem: await readProblem(place, newest) });
     histories.push({
-      ...historyOf(place.prefix, owner, objects, named),
+      ...historyOf(place.prefix, owner, { ...objects, proofs }, named),
       ...(record && { record }),
     });
   }
   histories.sort((a, b) => sequenceOf(a) - sequenceOf(b) || a.id.localeCompare(b.id));
   return { histories, backups, newer };
-}
-
-/** A listing that runs beside a merge may show a hole that is none. So a hole must show twice. */
-async function listArchive(place: ArchivePlace): Promise<Map<string, HistoryObjects>> {
-  const list = () => grouped(place.prefix, place.destination.list(archivePrefix(place.prefix)));
-  const first = await list();
-  return [...first.values()].some(({ segments }) => runsOf(segments).length > 1) ? list() : first;
-}
-
-async function grouped(
-  prefix: string,
-  objects: AsyncIterable<StoredObject>,
-): Promise<Map<string, HistoryObjects>> {
-  const groups = new Map<string, HistoryObjects>();
-  for await (const object of objects) {
-    const id = historyOfKey(prefix, object.key);
-    if (id === undefined) continue;
-    const group = groups.get(id) ?? noObjects();
-    groups.set(id, group);
-    const [segment, proof] = [parseSegment(object), parseProofName(object.key)];
-    if (segment) group.segments.push(segment);
-    else if (proof) group.proofs.push({ ...proof, key: object.key });
-    else if (object.key === historyKey(prefix, id)) group.hasRecord = true;
-    else if (object.key.includes(`/${id}/rejected/`)) group.rejections.push(object.key);
-    else if (parseSealedName(object.key)) group.sealed.push(object.key);
-  }
-  return groups;
 }
 
 /** The loss of one small object must not cost the whole log. */

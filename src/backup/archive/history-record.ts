@@ -86,11 +86,14 @@ const shape: Shape = {
   start: positionShape,
 };
 
-/** Undefined if the record is missing or damaged. A newer format gives its number. */
+/** A newer format gives its number. */
+export type FoundHistory = HistoryRecord | { readonly newerFormat: string };
+
+/** Undefined if the record is missing or damaged. */
 export async function readHistoryRecord(
   { destination, prefix }: ArchivePlace,
   id: string,
-): Promise<HistoryRecord | { readonly newerFormat: string } | undefined> {
+): Promise<FoundHistory | undefined> {
   const { format: found, ...fields } =
     (await readFields(destination, historyKey(prefix, id))) ?? {};
   if (found !== format) {

@@ -23,6 +23,7 @@ export {
   historyIds,
   readHistoryRecord,
 } from "./history-record.ts";
+export { KnownArchive } from "./known.ts";
 export { cutAtTime, type TimeCut, timeOfMark } from "./marks.ts";
 export { type MergeReport, mergeSegments } from "./merge.ts";
 export {

@@ -3,6 +3,7 @@
 import { isOf } from "../errors.ts";
 import { type FrameHeader, SegmentDamage } from "./frames.ts";
 import type { HistoryOwner } from "./history-record.ts";
+import { type ListedLog, relist } from "./listing.ts";
 import { type ArchivePlace, idlePauseMsMax, newSegmentKey, type Segment } from "./names.ts";
 import {
   areDifferent,
@@ -20,6 +21,8 @@ export interface MergeOptions {
   readonly nowMs: number;
   /** The period for which new segments are locked. They are left alone until it has passed. */
   readonly lockMs?: number | undefined;
+  /** An earlier listing to plan with. Without it, the whole log is listed. */
+  readonly log?: ListedLog | undefined;
   /** Is told of each frame that is read, also of those of a merged segment. */
   readonly onHeader?: ((segment: Segment, header: FrameHeader) => void) | undefined;
 }
@@ -54,18 +57,19 @@ export const isLocked = (
   { nowMs, lockMs }: MergeOptions,
 ): boolean => lockMs !== undefined && level === 0 && modifiedMs + lockMs + lockMarginMs > nowMs;
 
-/** Call it every few minutes. With nothing to do, it costs one listing. Rejects if the storage fails. */
+/** Call it every few minutes. With a `log` and nothing to do, it makes no request. Rejects if the storage fails. */
 export async function mergeSegments(
   place: ArchivePlace,
   history: HistoryOwner & { readonly rejected?: readonly Segment[] },
   o: MergeOptions,
 ): Promise<MergeReport> {
   const rejected = new Set(history.rejected?.map(({ key }) => key));
-  const segments = (await pollSegments(place, history.id)).filter(({ key }) => !rejected.has(key));
+  const log = o.log ?? { segments: await pollSegments(place, history.id) };
+  const segments = log.segments.filter(({ key }) => !rejected.has(key));
   const wrong = contradictionIn(segments);
   if (wrong !== undefined)
     return { written: 0, deleted: 0, problem: contradiction(wrong, history.id).message };
-  const merger = new Merger(place, history, o.onHeader);
+  const merger = new Merger(place, history, log, o.onHeader);
   const { kept, redundant } = sortOut(segments);
   try {
     // Deleting comes first. So where that is refused, at most one merged segment is left beside its parts.
@@ -144,17 +148,48 @@ class Merger {
   readonly damaged = new Set<string>();
   readonly #place: ArchivePlace;
   readonly #history: HistoryOwner;
+  readonly #log: ListedLog;
   readonly #onHeader: MergeOptions["onHeader"];
 
-  constructor(place: ArchivePlace, history: HistoryOwner, onHeader: MergeOptions["onHeader"]) {
+  constructor(
+    place: ArchivePlace,
+    history: HistoryOwner,
+    log: ListedLog,
+    onHeader: MergeOptions["onHeader"],
+  ) {
     this.#onHeader = onHeader;
     this.#place = place;
     this.#history = history;
+    this.#log = log;
+  }
+
+  /** Deletes `parts`, which `by` has made redundant. */
+  async drop(parts: readonly Segment[], by: Segment): Promise<void> {
+    if (parts.length > 0) await this.#change([...parts, by], () => this.#drop(parts, by));
+  }
+
+  async merge(parts: readonly Segment[], level: number): Promise<void> {
+    if (parts.some(({ key }) => this.damaged.has(key))) return;
+    await this.#change(parts, () => this.#merge(parts, level));
+  }
+
+  /**
+   * The plan may rest on an old listing, so a new one must confirm it. If that differs, the next call plans anew.
+   * The listing afterwards also follows a failure, so that the next call knows what was left.
+   */
+  async #change(some: readonly Segment[], work: () => Promise<void>): Promise<void> {
+    const isAsListed = (): Promise<boolean> =>
+      relist(this.#place, this.#history.id, this.#log, some);
+    if (this.deleted >= segmentsMax || !(await isAsListed())) return;
+    try {
+      await work();
+    } finally {
+      await isAsListed();
+    }
   }
 
   /** Deletes `parts` once `by` has been read back. Empty segments have nothing to lose. */
-  async drop(parts: readonly Segment[], by: Segment): Promise<void> {
-    if (this.deleted >= segmentsMax) return;
+  async #drop(parts: readonly Segment[], by: Segment): Promise<void> {
     const readBack = async (): Promise<void> => {
       for await (const _ of this.#frames([by]));
     };
@@ -165,16 +200,16 @@ class Merger {
     }
   }
 
-  async merge(parts: readonly Segment[], level: number): Promise<void> {
-    const [first, last] = [parts[0], parts.at(-1)] as [Segment, Segment];
-    if (this.deleted >= segmentsMax || parts.some(({ key }) => this.damaged.has(key))) return;
+  async #merge(parts: readonly Segment[], level: number): Promise<void> {
+    const first = parts[0] as Segment;
+    const last = parts.at(-1) as Segment;
     const name = { ...last, after: first.after, level };
     const key = newSegmentKey(this.#place.prefix, this.#history.id, name);
     const sizeBytes = parts.reduce((sum, it) => sum + it.sizeBytes, 0);
     const write = () => storeObject(this.#place.destination, key, sizeBytes, this.#frames(parts));
     if (!(await this.#attempt(write))) return;
     this.written++;
-    await this.drop(parts, { ...name, key });
+    await this.#drop(parts, { ...name, key });
   }
 
   /** False if a segment is damaged, or if another archiver or expiry has deleted it. */

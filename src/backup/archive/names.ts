@@ -67,8 +67,10 @@ export const newHistoryId = (): string => randomBytes(8).toString("hex");
 export const historiesPrefix = (prefix: string): string => `${archivePrefix(prefix)}histories/`;
 export const historyKey = (prefix: string, id: string): string =>
   `${historiesPrefix(prefix)}${id}.json`;
-export const logPrefix = (prefix: string, id: string): string =>
-  `${archivePrefix(prefix)}${id}/log/`;
+/** The log sorts first in it. known.ts relies on that to list the other folders with the end of the log. */
+export const historyFolder = (prefix: string, id: string): string =>
+  `${archivePrefix(prefix)}${id}/`;
+export const logPrefix = (prefix: string, id: string): string => `${historyFolder(prefix, id)}log/`;
 
 export const rejectionKey = (prefix: string, id: string, name: string): string =>
   `${archivePrefix(prefix)}${id}/rejected/${name}.json`;
@@ -138,7 +140,10 @@ export function parseSegment(object: StoredObject): Segment | undefined {
   const numbers = numbersOf(object.key, /\/log\/\d{16}-\d{16}-\d(-\d{1,16}){3}-[0-9a-f]{8}\.seg$/);
   if (numbers === undefined) return undefined;
   const [last, endMs, level, after, revision, dueMs] = numbers;
-  return after > last ? undefined : { ...object, after, last, endMs, revision, dueMs, level };
+  if (after > last) return undefined;
+  // A spread would give each of very many segments a second block of memory.
+  const { key, sizeBytes, modifiedMs } = object;
+  return { key, sizeBytes, modifiedMs, after, last, endMs, revision, dueMs, level };
 }
 
 export function parseProofName(key: string): ProofName | undefined {

@@ -10,8 +10,8 @@ import {
   endOf,
   idlePauseMsMax,
   isOpen,
+  KnownArchive,
   mergeSegments,
-  readArchive,
   readSealed,
   withStretches,
   writeSealed,
@@ -55,6 +55,7 @@ export class Upkeep {
   /** Resolves when no child runs. It never rejects. */
   base: Promise<unknown> = Promise.resolve();
   readonly #store: ArchiveStore;
+  readonly #known: KnownArchive;
   readonly #options: ArchiveOptions;
   readonly #job: Job;
   readonly #wake = new Wake();
@@ -69,6 +70,7 @@ export class Upkeep {
 
   constructor(store: ArchiveStore, options: ArchiveOptions, job: Job) {
     this.#store = store;
+    this.#known = new KnownArchive(store);
     this.#options = options;
     this.#job = job;
   }
@@ -105,6 +107,7 @@ export class Upkeep {
         [soonMs, hasFailed] = [failurePauseMs, true];
         failurePauseMs = Math.min(2 * failurePauseMs, retryMs.max);
       }
+      if (!hasFailed) soonMs = Math.min(soonMs, this.#known.wholeInMs);
       last = { at: performance.now(), index, soonMs, hasFailed };
     }
   }
@@ -125,7 +128,7 @@ export class Upkeep {
     const o = this.#options;
     const { id, clusterID } = writer.history;
     const { stored } = writer;
-    const catalog = await readArchive(this.#store);
+    const catalog = await this.#known.read();
     const history = catalog.histories.find((it) => it.id === id);
     const held = reader.held && [...reader.held, id];
     if (history?.record === undefined || newestOwn(catalog, o, clusterID, held) !== history) {
@@ -265,7 +268,7 @@ export class Upkeep {
     try {
       for (const history of histories) {
         const onHeader = history.id === writer.history.id ? writer.sealing.noteFrame : undefined;
-        const o = { nowMs: Date.now(), lockMs, onHeader };
+        const o = { nowMs: Date.now(), lockMs, onHeader, log: this.#known.logOf(history.id) };
         const merged = await mergeSegments(this.#store, history, o);
         problem ??= merged.problem;
         hasRejected ||= merged.hasRejected === true;
@@ -277,6 +280,7 @@ export class Upkeep {
         // The archiver's own clock may be the wrong one.
         const nowMs = (): number => Math.min(Date.now(), Math.floor(clocks.now().lowMs));
         const job = { ...this.#job, nowMs };
+        this.#known.forget();
         await retention(this.#options, job, { history: writer.history.id });
         this.#pruneProblem = job.pruned?.problem;
         this.#prunedAt = performance.now();

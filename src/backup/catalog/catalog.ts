@@ -2,7 +2,9 @@
 
 import { isOf, isRefusedListing } from "../errors.ts";
 import {
+  archivePrefix,
   assertKey,
+  faultOf,
   hasArtifactName,
   manifestKey,
   parseRecordKey,
@@ -17,6 +19,7 @@ import type {
   Manifest,
   StoredObject,
 } from "../types.ts";
+import { type CachedRead, cachedReads } from "./record-cache.ts";
 import { type FoundRecord, readRecord, type VerificationResult } from "./records.ts";
 
 interface RecordObject extends HiddenObject {
@@ -71,27 +74,44 @@ export const recordsOf = ({ records }: BackupObjects, role: Role): RecordObject[
 /** Backups that are read at a time. */
 const readsAtATime = 8;
 
-/** A cluster's backups lie directly in its folder. The archive below may have very many objects and delete markers. */
-const withoutArchive = (prefix: string): ListingRange => ({ isShallow: prefix.endsWith("/") });
+/** Lists a cluster's folder, and each folder in it but the archive. That may have very many objects and delete markers. */
+async function* withoutArchive<T>(
+  destination: Destination,
+  prefix: string,
+  list: (folder: string, range: ListingRange) => AsyncIterable<T>,
+): AsyncGenerator<T> {
+  if (!prefix.endsWith("/")) return yield* list(prefix, {});
+  yield* list(prefix, { isShallow: true });
+  for (const folder of await destination.folders(prefix)) {
+    // Other tools can make folders whose names no key of Quoin's has.
+    const isUsable = faultOf(folder.slice(0, -1)) === undefined;
+    if (isUsable && folder !== archivePrefix(prefix)) yield* list(folder, {});
+  }
+}
 
-/** The backups below `prefix`, in order of their keys. Other objects are ignored. */
+/**
+ * The backups below `prefix`, in order of their keys. Other objects are ignored.
+ * It always lists them, and reads only the records that this process has not read yet.
+ */
 export async function readCatalog(
   destination: Destination,
   prefix: string,
   hidden: readonly HiddenObject[] = [],
 ): Promise<StoredBackup[]> {
-  const objects = destination.list(prefix, withoutArchive(prefix));
+  const objects = withoutArchive(destination, prefix, (...at) => destination.list(...at));
   const visible = await grouped(objects, hasArtifactName);
   const all = withHidden(visible, await grouped(hidden, hasArtifactName));
+  const listed = new Set(all.flatMap(({ records }) => records.map(({ key }) => key)));
+  const cached = cachedReads<FoundRecord>(destination, prefix, listed);
   const backups: StoredBackup[] = [];
   for (let at = 0; at < all.length; at += readsAtATime) {
     const some = all.slice(at, at + readsAtATime);
-    backups.push(...(await Promise.all(some.map((it) => examine(destination, it)))));
+    backups.push(...(await Promise.all(some.map((it) => examine(destination, it, cached)))));
   }
   return backups;
 }
 
-/** The backup with this key, which may have any form. */
+/** The backup with this key, which may have any form. Its records are always read anew. */
 export async function readBackup(
   destination: Destination,
   key: string,
@@ -100,7 +120,7 @@ export async function readBackup(
   const isIt = (found: string): boolean => found === key;
   const visible = await grouped(objectsOf(destination, key), isIt);
   const [objects] = withHidden(visible, await grouped(hidden, isIt));
-  return await examine(destination, objects ?? noObjects(key));
+  return await examine(destination, objects ?? noObjects(key), (_, read) => read());
 }
 
 /**
@@ -129,7 +149,9 @@ export async function hiddenIfAllowed(
   warn: (problem: string) => void,
 ): Promise<HiddenObject[]> {
   try {
-    return await Array.fromAsync(destination.listHidden(prefix, withoutArchive(prefix)));
+    return await Array.fromAsync(
+      withoutArchive(destination, prefix, (...at) => destination.listHidden(...at)),
+    );
   } catch (error) {
     if (!isOf(error, ["AccessDenied"])) throw error;
     warn(error.message);
@@ -181,17 +203,34 @@ function withHidden(
 const byKey = (a: { readonly key: string }, b: { readonly key: string }): number =>
   a.key < b.key ? -1 : 1;
 
-async function examine(destination: Destination, objects: BackupObjects): Promise<StoredBackup> {
-  const read = (record: RecordObject | undefined): Promise<FoundRecord> | FoundRecord =>
-    record === undefined
-      ? { kind: "absent" }
-      : readRecord(destination, objects.key, record).catch((error: unknown) => {
-          // Reading a hidden version needs a permission of its own.
-          if (record.version !== undefined && isOf(error, ["AccessDenied"]))
-            return { kind: "unreadable", why: `reading the deleted ${record.key} is not allowed` };
-          if (!isOf(error, ["ArtifactArchived"])) throw error;
-          return { kind: "unreadable", why: `${record.key} is archived` };
-        });
+/** Undefined if the record has gone since it was listed. */
+async function readListed(
+  destination: Destination,
+  artifact: string,
+  record: RecordObject,
+): Promise<FoundRecord | undefined> {
+  try {
+    const found = await readRecord(destination, artifact, record);
+    return found.kind === "absent" ? undefined : found;
+  } catch (error) {
+    // Reading a hidden version needs a permission of its own.
+    if (record.version !== undefined && isOf(error, ["AccessDenied"]))
+      return { kind: "unreadable", why: `reading the deleted ${record.key} is not allowed` };
+    if (!isOf(error, ["ArtifactArchived"])) throw error;
+    return { kind: "unreadable", why: `${record.key} is archived` };
+  }
+}
+
+async function examine(
+  destination: Destination,
+  objects: BackupObjects,
+  cached: CachedRead<FoundRecord>,
+): Promise<StoredBackup> {
+  const read = async (record: RecordObject | undefined): Promise<FoundRecord> => {
+    const found =
+      record && (await cached(record, () => readListed(destination, objects.key, record)));
+    return found ?? { kind: "absent" };
+  };
   const [manifest] = recordsOf(objects, "manifest");
   const found = await read(manifest ?? recordsOf(objects, "storing")[0] ?? objects.records[0]);
   const isGone = objects.artifact === undefined;

@@ -124,6 +124,8 @@ export class Takeover {
     if (state.id === id && state.phase === quoinpb.HandoverPhase.PREPARED) {
       this.#assertMeant(state, wish);
       if (!isFit) return false;
+      // The source closes on this answer, and its clients would wait for a long listing.
+      this.#view.known.postpone(announcementMs);
       const ready = await this.#claim(held, "ready", { says: "Ready", standby: wish.standby });
       if (ready.folder !== held.note.folder) throw reserved(id);
     }

@@ -6,10 +6,10 @@ import {
   type ArchiveStore,
   dueMsOf,
   historyIds,
+  KnownArchive,
   noContents,
   Promises,
   pollSegments,
-  readArchive,
   type Segment,
 } from "../archive/index.ts";
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
@@ -25,6 +25,7 @@ const roundsMax = { amiss: 32, calm: 360 };
 
 export class ArchiveView {
   readonly store: ArchiveStore;
+  readonly known: KnownArchive;
   readonly #choice: BackupChoice;
   /** The followed lineage. */
   lineage: string | undefined;
@@ -40,6 +41,7 @@ export class ArchiveView {
 
   constructor(store: ArchiveStore, choice: BackupChoice) {
     this.store = store;
+    this.known = new KnownArchive(store);
     this.#choice = choice;
     this.lineage = choice.lineage;
     this.graph = graphOf({ prefix: store.prefix, contents: noContents });
@@ -55,11 +57,16 @@ export class ArchiveView {
     this.histories = contents.histories.filter((it) => states.has(it));
   }
 
-  /** Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`. */
+  /**
+   * Reads the catalog if it `must`, if a backup has come, or with growing pauses while something is `amiss`.
+   * It lists the whole log only if it `must`, and once an hour.
+   */
   async refresh(need: "must" | "amiss" | "none"): Promise<void> {
     const rounds = this.#rounds;
     const isDue =
-      rounds.toWait === 0 || ++rounds.waited >= (need === "amiss" ? rounds.toWait : roundsMax.calm);
+      this.known.wholeInMs === 0 ||
+      rounds.toWait === 0 ||
+      ++rounds.waited >= (need === "amiss" ? rounds.toWait : roundsMax.calm);
     // A backup whose clock was ahead hides the later ones from a short listing.
     const hasNews = async (): Promise<boolean> =>
       (await this.#hasNewBackup()) || (need === "amiss" && (await this.#hasNewHistory()));
@@ -67,7 +74,7 @@ export class ArchiveView {
     const gistOf = ({ backups, histories }: ArchiveContents): string =>
       `${backups.at(-1)?.key} ${histories.at(-1)?.id}`;
     const known = gistOf(this.catalog);
-    this.#take(await readArchive(this.store));
+    this.#take(await this.known.read(need === "must"));
     const isNews = need === "none" || known !== gistOf(this.catalog);
     const toWait = isNews ? 1 : Math.min(roundsMax.amiss, 2 * rounds.toWait || 1);
     this.#rounds = { waited: 0, toWait };
@@ -85,7 +92,7 @@ export class ArchiveView {
 
   async #hasNewBackup(): Promise<boolean> {
     const { destination, prefix } = this.store;
-    const newest = this.catalog.backups.at(-1);
+    const newest = this.catalog.backups.findLast(({ key }) => !key.includes("/", prefix.length));
     const known = new Set([newest?.artifact, ...(newest?.records ?? [])].map((it) => it?.key));
     // Without its last letter, the key itself is listed too.
     const range = { after: newest?.key.slice(0, -1), isShallow: true };

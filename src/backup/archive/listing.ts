@@ -1,0 +1,110 @@
+/** Lists an archive's objects, and sorts them by history. */
+
+import { isSameObject } from "../catalog/record-cache.ts";
+import { archivePrefix, isInRange } from "../object-keys.ts";
+import type { ListingRange, StoredObject } from "../types.ts";
+import {
+  type ArchivePlace,
+  historyKey,
+  historyOfKey,
+  logPrefix,
+  parseProofName,
+  parseSealedName,
+  parseSegment,
+  type Segment,
+  segmentKeyStart,
+} from "./names.ts";
+import type { StoredProof } from "./proofs.ts";
+import { byEnd, runsOf } from "./runs.ts";
+
+/** A history's segments as they were last listed, in order of their keys. That includes rejected ones. */
+export interface ListedLog {
+  segments: Segment[];
+}
+
+/** The objects of one history. */
+export interface HistoryObjects extends ListedLog {
+  record: StoredObject | undefined;
+  readonly proofs: StoredProof[];
+  readonly rejections: string[];
+  readonly sealed: string[];
+}
+
+/** By the ID of the history. */
+export type ArchiveListing = Map<string, HistoryObjects>;
+
+/** A listing that runs beside a merge may show a hole that is none. So a hole must show twice. */
+export async function listArchive(place: ArchivePlace): Promise<ArchiveListing> {
+  const listing: ArchiveListing = new Map();
+  await listInto(listing, place, archivePrefix(place.prefix));
+  if ([...listing.values()].every(({ segments }) => runsOf(segments).length <= 1)) return listing;
+  listing.clear();
+  await listInto(listing, place, archivePrefix(place.prefix));
+  return listing;
+}
+
+/** Adds the objects below `folder`, which is a part of the archive. */
+export async function listInto(
+  listing: ArchiveListing,
+  { destination, prefix }: ArchivePlace,
+  folder: string,
+  range?: ListingRange,
+): Promise<void> {
+  for await (const object of destination.list(folder, range)) {
+    const id = historyOfKey(prefix, object.key);
+    if (id === undefined) continue;
+    const group = listing.get(id) ?? noObjects();
+    listing.set(id, group);
+    const segment = parseSegment(object);
+    const proof = parseProofName(object.key);
+    if (segment) group.segments.push(segment);
+    else if (proof) group.proofs.push({ ...proof, key: object.key });
+    else if (object.key === historyKey(prefix, id)) group.record = object;
+    else if (object.key.includes(`/${id}/rejected/`)) group.rejections.push(object.key);
+    else if (parseSealedName(object.key)) group.sealed.push(object.key);
+  }
+}
+
+const noObjects = (): HistoryObjects => ({
+  record: undefined,
+  segments: [],
+  proofs: [],
+  rejections: [],
+  sealed: [],
+});
+
+/**
+ * Lists the part of the log from the first of `some` to the last, and corrects `log` there. That part
+ * includes a segment that has merged them. Resolves to whether nothing had changed, and they are all there.
+ */
+export async function relist(
+  place: ArchivePlace,
+  id: string,
+  log: ListedLog,
+  some: readonly Segment[],
+): Promise<boolean> {
+  const sorted = some.toSorted(byEnd);
+  const first = sorted[0] as Segment;
+  const last = sorted.at(-1) as Segment;
+  const folder = logPrefix(place.prefix, id);
+  const range = {
+    after: segmentKeyStart(place.prefix, id, first.last, first.endMs),
+    before: segmentKeyStart(place.prefix, id, last.last, last.endMs + 1),
+  };
+  const listing: ArchiveListing = new Map();
+  await listInto(listing, place, folder, range);
+  const fresh = listing.get(id)?.segments ?? [];
+  const old = log.segments.filter(({ key }) => isInRange(key, folder, range));
+  log.segments = log.segments
+    .filter(({ key }) => key <= range.after)
+    .concat(
+      fresh,
+      log.segments.filter(({ key }) => key >= range.before),
+    );
+  const byKey = new Map(fresh.map((it) => [it.key, it]));
+  const isThere = (segment: Segment): boolean => {
+    const found = byKey.get(segment.key);
+    return found !== undefined && isSameObject(found, segment);
+  };
+  return fresh.length === old.length && old.every(isThere) && some.every(isThere);
+}
