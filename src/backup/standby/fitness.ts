@@ -18,7 +18,7 @@ const roundMsMax = 5000;
 export function slownessOf(roundMs: number): string | undefined {
   if (roundMs < roundMsMax) return undefined;
   return (
-    `This standby does not answer the handover, because its last look at the storage and the replay took over ${roundMsMax / 1000} s. ` +
+    `This standby does not answer the handover, because its last round of reading and replaying the log took over ${roundMsMax / 1000} s. ` +
     "The source's writes would pause for that long. If that lasts, check the storage's speed and the standby's CPU."
   );
 }

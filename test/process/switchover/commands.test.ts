@@ -129,6 +129,27 @@ test("a standby whose quota the history fills answers only after a compaction", 
   assert.equal((await job.ended).report?.handover?.outcome, "Taken");
 });
 
+test("a standby whose storage is too slow for a handover says so, and answers once it is quick", async () => {
+  await using cluster = await startCluster(1, withV2);
+  await using archiver = new Archiver(cluster.flags);
+  await archiver.complete();
+  const slow = join(cluster.folder, "slow");
+  const env = {
+    NODE_OPTIONS: `--import=${import.meta.resolve("./slow-listings.ts")}`,
+    SLOW_LISTINGS: slow,
+  };
+  await using standby = new Standby(cluster, (await newSeed(cluster)).flags, env);
+  standby.ask("TakeOver one");
+  await standby.says("that it waits", (it) => it.state === "AwaitingHandover");
+  writeFileSync(slow, "");
+  await standby.says(
+    "that it is too slow",
+    (it) => it.state === "Following" && /does not answer.*over 5 s/.test(it.problem ?? ""),
+  );
+  rmSync(slow);
+  assert.equal((await handOver(cluster, "one").ended).report?.handover?.outcome, "Taken");
+});
+
 test("after a switchover there and back, a time in which the other name served leads to that name", async () => {
   await using first = await startCluster(1, withV2);
   await using stack = new AsyncDisposableStack();
