@@ -10,6 +10,8 @@ const bytesMax = 2 << 20;
 export function limitGarbage(collect: () => void, isEncrypting: boolean): (bytes: number) => void {
   // The image starts Node without --max-semi-space-size, and that flag cannot be set later.
   setFlagsFromString("--semi-space-growth-factor=1");
+  // The pages of a long listing outlive the young generation. V8 would let the heap grow fourfold with them.
+  setFlagsFromString("--heap-growing-percent=20");
   // The optimizing compilers take memory. Only age needs them: its cipher is JavaScript, and ten times slower without.
   if (!isEncrypting) {
     setFlagsFromString("--no-turbofan");
