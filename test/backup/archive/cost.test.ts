@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KnownArchive, mergeSegments } from "../../../src/backup/archive/index.ts";
 import { newSegmentKey } from "../../../src/backup/archive/names.ts";
+import { prune } from "../../../src/backup/retention/prune.ts";
 import { ArchiveView } from "../../../src/backup/standby/view.ts";
 import { CountedDestination } from "../counted-destination.ts";
-import { madeManifest, prefix, store } from "../made-manifest.ts";
+import { lineage, madeManifest, prefix, schedule, store } from "../made-manifest.ts";
 import { dayMs, hourMs, MadeArchiver, startMs, storeOn } from "./made-log.ts";
 
 const lockMs = 7 * dayMs;
@@ -82,6 +83,11 @@ for (const age of ages) {
     assert.deepEqual(await destination.requestsOf(upkeep), age.hourly);
     const { lists, reads } = age.hourly;
     assert.deepEqual(await destination.requestsOf(follow), { lists: lists + 1, reads });
+
+    const scope = { prefix, lineage, schedule, lockMs, windowMs: 8 * dayMs };
+    const expire = () => prune(destination, scope, { keepLast: 1000 }, nowMs);
+    // It lists the backups once, which takes two requests, and the log twice.
+    assert.deepEqual(await destination.requestsOf(expire), { lists: 2 * lists - 2, reads: 0 });
 
     await archiver.base(age.segments);
     assert.deepEqual(await destination.requestsOf(follow), { lists: 6, reads: 1 });

@@ -137,7 +137,9 @@ test("a drill beside a source that went on is no successor, and hidden names giv
   await first.write(50);
   const { point, warning } = await newest();
   assert.deepEqual([point?.targetIndex, warning], [50, undefined]);
-  memory.folders = () => Promise.reject(new BackupError("AccessDenied", "Denied."));
+  const folders = memory.folders.bind(memory);
+  memory.folders = (of) =>
+    of === prefix ? folders(of) : Promise.reject(new BackupError("AccessDenied", "Denied."));
   assert.match((await newest()).warning ?? "", /would not be noticed/);
 });
 

@@ -109,6 +109,10 @@ for (const program of ["minio", "seaweedfs"] as const) {
       for (MaxKeys of [1, 2, 3]) {
         assert.deepEqual(await listed(destination, ""), kept);
         assert.deepEqual(await destination.folders(""), ["a/", "b/"]);
+        const shallow = (prefix: string): Promise<string[]> =>
+          Array.fromAsync(destination.list(prefix, { isShallow: true }), (it) => it.key);
+        assert.deepEqual(await shallow(""), []);
+        assert.deepEqual(await shallow("a/"), await listed(destination, "a/"));
         const hidden = await Array.fromAsync(destination.listHidden(""), (it) => [
           it.key,
           it.sizeBytes,
