@@ -307,9 +307,14 @@ test("a copy of a named schedule warns while the restored cluster has only other
   assert.equal((await run()).warning, undefined);
 });
 
+function failOutsidePrefix(storage: MemoryDestination, error: BackupError): void {
+  const folders = storage.folders.bind(storage);
+  storage.folders = (below) => (below.startsWith(prefix) ? folders(below) : Promise.reject(error));
+}
+
 test("a copy whose second storage cannot be checked says so, and succeeds", async () => {
   const { to, run } = pair();
-  to.folders = () => Promise.reject(new BackupError("DestinationFailed", "It is broken."));
+  failOutsidePrefix(to, new BackupError("DestinationFailed", "It is broken."));
   const { outcome, outlook, warning, message } = await run();
   assert.deepEqual([outcome, outlook, warning], ["Succeeded", "Unchecked", undefined]);
   assert.match(message, /could not be checked: It is broken/);
@@ -317,7 +322,7 @@ test("a copy whose second storage cannot be checked says so, and succeeds", asyn
 
 test("credentials for one cluster's prefix are enough for the check", async () => {
   const { to, run } = pair();
-  to.folders = () => Promise.reject(new BackupError("AccessDenied", "Denied."));
+  failOutsidePrefix(to, new BackupError("AccessDenied", "Denied."));
   const { outlook, warning } = await run();
   assert.deepEqual([outlook, warning], ["Newest", undefined]);
 });
