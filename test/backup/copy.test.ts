@@ -264,6 +264,14 @@ for (const stem of ["shop/", "shop/archive-"]) {
     assert.deepEqual([(await run()).outlook, to.objects.has(later)], ["Newest", true]);
   });
 
+  test(`a copy of ${stem}LINEAGE follows a guess, and does not prune by it`, async () => {
+    const { to, run, save, first } = withDefaults();
+    const keys = [first, save("f"), save("f")];
+    const { outlook, message } = await run();
+    assert.deepEqual([outlook, keys.filter((key) => !to.objects.has(key))], ["Newest", []]);
+    assert(message.includes(`To prune them, copy with --schedule=${labelsOf("f").schedule} `));
+  });
+
   test(`a copy of ${stem}LINEAGE fails beside an emptied cluster, until it gets the flags that it names`, async () => {
     const { to, run, save, options, first } = withDefaults();
     const emptied = save("e", { ancestors: [] });
@@ -295,6 +303,20 @@ for (const stem of ["shop/", "shop/archive-"]) {
   });
 }
 
+test("a copy of a named schedule prunes a cluster that was restored under a new lineage", async () => {
+  const { from, to, keys, run } = pair({ retention: { keepLast: 1 } });
+  const line = { id: "b", since: 5 * dayMs, parent: "a" };
+  const [, newest] = [5, 6].map((day) => {
+    const origin = { sequence: day * dayMs, line };
+    return storeSound(from, day * dayMs, { lineage: "later", ancestors: [lineage], origin }).key;
+  });
+  await run();
+  assert.deepEqual(
+    to.keys,
+    [keys[3]!, newest!].flatMap((key) => [key, manifestKey(key)]),
+  );
+});
+
 test("a copy of a named schedule warns while the restored cluster has only other schedules", async () => {
   const { from, run } = pair();
   const restored = { lineage: "later", ancestors: [lineage] };
@@ -304,7 +326,9 @@ test("a copy of a named schedule warns while the restored cluster has only other
   assert.match(warning ?? "", /copy with --schedule=shop\/other --lineage=later /);
   storeSound(from, 6 * dayMs, restored);
   storeSound(from, 7 * dayMs, { ...restored, schedule: "shop/other" });
-  assert.equal((await run()).warning, undefined);
+  const later = await run();
+  assert.equal(later.warning, undefined);
+  assert.match(later.message, /another schedule or none: 1/);
 });
 
 function failOutsidePrefix(storage: MemoryDestination, error: BackupError): void {

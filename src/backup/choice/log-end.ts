@@ -5,13 +5,12 @@ import { type ArchivedHistory, type ArchiveStretch, endOf } from "../archive/ind
 import { contradiction } from "../archive/read.ts";
 import { targetUnavailable } from "../errors.ts";
 import {
-  ancestryOf,
   areConcurrent,
   growthSince,
   isLater,
   isSameLog,
   liveLogs,
-  overlap,
+  seemsEmptied,
 } from "../graph/index.ts";
 import { choiceOfStretch, type ResolvedTarget, resolvedIn } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
@@ -93,12 +92,8 @@ function aboutReplacedLog(head: ArchivedHistory, among: readonly ArchivedHistory
   const [, before] = revisionsOf(lastStretch(history));
   const time = new Date(lastStretch(history).toMs).toISOString();
   const advice = `To get the earlier data, choose --history=${history.id}, or restore to the time ${time}.`;
-  const ancestry = ancestryOf(head, among);
-  const isRelated =
-    head.lineage !== history.lineage ||
-    others.some((it) => overlap(ancestryOf(it, among), ancestry));
   // A cluster that was made again without its data is the newest state, but seldom the wanted one.
-  if (now < before || !isRelated) {
+  if (now < before || seemsEmptied(head, history, among)) {
     const text = `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ${advice}`;
     return [{ history, text }];
   }

@@ -5,13 +5,17 @@ import { type ArchivedHistory, dueMsOf } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import {
   brokenInvariant,
+  type Edge,
   type Graph,
   isBackup,
+  isGuessed,
   isHistory,
   type Line,
   lineOf,
   nameOf,
   namesakesOf,
+  parentElsewhere,
+  restoresOf,
   revisionOf,
   type StoredState,
   sourcesOf,
@@ -116,8 +120,9 @@ function aboutOlder(
   if (isBackup(newest) && newest.possiblyStale)
     return problem(`${result} Take another backup when the cluster has a quorum.`);
   const other = chosen && lineOf(graph, chosen);
-  if (other === undefined || other === lineOf(graph, newest) || other.backups.length === 0)
-    return problem(result);
+  const own = lineOf(graph, newest);
+  const isOwnOrHeir = other === own || restoresOf(graph, own).some((it) => it === other);
+  if (other === undefined || isOwnOrHeir || other.backups.length === 0) return problem(result);
   return problem(
     `${result} If that cluster is gone, delete its backups. ${howToDelete(uri, other, other.backups)}`,
   );
@@ -141,23 +146,26 @@ function aboutNamesakes({ graph, nowMs }: Written, newest: StoredState): Outlook
 export function aboutOtherLines(written: Written, backup: Manifest): Partial<Outlook> {
   const { graph } = written;
   const own = lineOf(graph, backup);
-  if (graph.lines.length === 1 && own.backups.length === 1 && backup.origin?.identity?.parents)
-    return { remark: fromAnotherName };
+  const { remark } = aboutOtherName(graph, own);
+  if (graph.lines.length === 1 && remark !== undefined) return { remark };
   const { remark: kept } = aboutUnpruned(written, backup);
   if (kept === undefined) return {};
-  const hasReplaced = own.record?.replaces ?? sourcesOf(graph, own, "replaced").at(0);
-  if (graph.lines.length === 1 || hasReplaced !== undefined) return { remark: kept };
-  const isRestored = own.record?.parent ?? sourcesOf(graph, own, "restored").at(0);
-  if (isRestored !== undefined) return { remark: `${besideParent} ${kept}` };
+  const hasEdge = (kind: Edge["kind"]): boolean => sourcesOf(graph, own, kind).length > 0;
+  const hasReplaced = own.record?.replaces !== undefined || hasEdge("replaced");
+  if (graph.lines.length === 1 || hasReplaced) return { remark: kept };
+  if (isGuessed(graph, own)) return { remark: `${afterGuess} ${kept}` };
+  if (own.record?.parent !== undefined || hasEdge("restored"))
+    return { remark: `${besideParent} ${kept}` };
   return {
     warning:
       "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +
-      `A restore now takes this cluster's data. ${kept}`,
+      "A restore now takes this cluster's data. If that is a mistake, bring the earlier data back, and delete this cluster's backups. " +
+      kept,
   };
 }
 
 /** Names the last line with backups that this backup's cluster will never prune. */
-export function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<Outlook, "remark"> {
+function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<Outlook, "remark"> {
   const unpruned = unprunedBy(graph, backup);
   const line = graph.lines.findLast(({ backups }) => backups.some((it) => unpruned.has(it)));
   if (line === undefined) return {};
@@ -173,14 +181,29 @@ export function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<O
 
 const besideParent =
   "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
-const fromAnotherName =
-  "This cluster was restored. If its parent has another name in this storage, a restore of that name refuses to choose until the parent stores again.";
+const afterGuess =
+  "This cluster was probably restored from the earlier one of this name, so a restore now takes its data. If the two are unrelated, give this one a name of its own, and delete its backups under this one.";
+
+/** Said with a line's first backup, when a forgotten `--cluster` is still easy to correct. */
+function aboutOtherName(graph: Graph, own: Line): Pick<Outlook, "remark"> {
+  if (own.backups.length > 1) return {};
+  const [namesake] = namesakesOf(graph, own);
+  if (namesake !== undefined)
+    return { remark: `This cluster also has backups here under --cluster=${nameOf(namesake)}.` };
+  const parent = parentElsewhere(graph, own);
+  if (parent === undefined) return {};
+  return {
+    remark: `This cluster was restored from ${nameOf(parent)}. A restore of that name refuses to choose until it stores again.`,
+  };
+}
 
 /** The command names the oldest of `backups`, so that a user who runs it without thought loses least. */
 function howToDelete(uri: string, line: Line, backups: readonly Manifest[]): string {
   const { key, lineage, origin } = backups[0] as Manifest;
   const command = `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
   const label = origin?.line ? `the ID ${line.id}` : `the lineage ${lineage}`;
-  if (backups.length === 1) return `${command} deletes the only backup with ${label}.`;
-  return `${command} deletes the oldest of the ${backups.length} backups with ${label}.`;
+  const which = backups.length === 1 ? "the only one" : `the oldest of ${backups.length}`;
+  const flags = uri.startsWith("file:") ? "" : " Add the flags of that storage.";
+  // The writer may be the drill or the emptied cluster, so only the user knows whose backups can go.
+  return `Only if you no longer need the backups with ${label}: ${command} deletes ${which} for good.${flags}`;
 }

@@ -68,7 +68,7 @@ export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
 /** Names the parent, and the earlier lines that nothing is known to have replaced. It leaves out those that `notices` name. */
 export function aboutEarlier(
   graph: Graph,
-  { lines }: SelectedStates,
+  { lines, lineage }: SelectedStates,
   { line: own, state }: Tip,
   notices: readonly LogNotice[],
 ): { readonly warnings: string[]; readonly remarks: string[] } {
@@ -78,12 +78,18 @@ export function aboutEarlier(
   );
   const warnings: string[] = [];
   const remarks: string[] = [];
-  const parent = sourcesOf(graph, own, "restored").find((it) => earlier.includes(it));
+  const replaced = sourcesOf(graph, own, "replaced").filter((it) => earlier.includes(it));
+  const parent =
+    sourcesOf(graph, own, "restored").find((it) => earlier.includes(it)) ?? replaced.at(-1);
   if (parent !== undefined) {
     const choice = choiceOfLine(graph, parent);
-    if (sourcesOf(graph, own, "replaced").includes(parent))
+    if (lineage !== undefined && !own.family.has(lineage)) {
+      warnings.push(
+        `This is the data of the lineage ${own.newest.lineage}, which was restored in place of ${lineage}. For the data before that, choose: ${choice}.`,
+      );
+    } else if (replaced.includes(parent)) {
       remarks.push(`This cluster has replaced its parent: ${choice}.`);
-    else {
+    } else {
       warnings.push(
         `This is the data of a restored copy. If your clients used its parent, choose that: ${choice}.`,
       );

@@ -1,6 +1,7 @@
 /** The edges that recorded IDs prove (DESIGN.md#edges). Does no I/O. */
 
 import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
+import { hasGoneOn } from "./lines.ts";
 import { promotionsIn } from "./parents.ts";
 import { nearestParent, startsIn } from "./starts.ts";
 import { overlap } from "./states.ts";
@@ -12,8 +13,11 @@ export function edgesWithin(lines: readonly Line[]): Edge[] {
     const { parent, replaces = [] } = to.record ?? {};
     const edges = (kind: "restored" | "forked" | "replaced", sources: readonly Line[]): Edge[] =>
       sources.map((from) => ({ kind, from, to, start: to.states[0], isInferred: false }));
-    const originals = lines.slice(0, at).filter((it) => overlap(it.ids, to.ids));
-    const parents = lines.filter(({ id }) => id === parent);
+    const earlier = lines.slice(0, at);
+    const originals = earlier.filter((it) => overlap(it.ids, to.ids));
+    // A later line may have got the name of a parent that was deleted. A fork repeats the parents of its original.
+    const named = earlier.filter(({ id }) => id === parent);
+    const parents = named.length > 0 || originals.length > 0 ? named : parentById(to, earlier);
     const replaced = lines.filter(({ id }) => replaces.includes(id));
     return [
       ...edges("forked", originals),
@@ -23,12 +27,22 @@ export function edgesWithin(lines: readonly Line[]): Edge[] {
   });
 }
 
-/** One cluster that has stored under two names. The edge leads to the line that began later. */
+/** The writer records no parent that its own storage lacks. A second storage may have that all the same. */
+function parentById({ newest }: Line, earlier: readonly Line[]): Line[] {
+  const parents = newest.origin?.identity?.parents ?? [];
+  return parents.flatMap((id) => earlier.findLast(({ ids }) => ids.includes(id)) ?? []).slice(0, 1);
+}
+
+/** One ID under two names. The edge leads to the line that began later. */
 export const continuations = (sources: readonly Line[], targets: readonly Line[]): Edge[] =>
   sources.flatMap((from) =>
     targets
       .filter((to) => from.since <= to.since && overlap(from.ids, to.ids))
-      .map((to): Edge => ({ kind: "continued", from, to, start: to.states[0], isInferred: false })),
+      .map((to): Edge => {
+        const isCopiedDisk = !overlap(from.places, to.places) && hasGoneOn(from, to);
+        const kind = isCopiedDisk ? "forked" : "continued";
+        return { kind, from, to, start: to.states[0], isInferred: false };
+      }),
   );
 
 /** The restores from the lines of one folder to those of another. */

@@ -6,7 +6,7 @@ import type { Manifest } from "../types.ts";
 import { continuations, edgesWithin, promotions, restoresAcross } from "./edges.ts";
 import { inferredAcross, inferredContinuations, inferredWithin } from "./inferred/edges.ts";
 import { hasGoneOn, lastMsOf, linesIn } from "./lines.ts";
-import { unique } from "./states.ts";
+import { clusterIdOf, unique } from "./states.ts";
 import type { Edge, Folder, Graph, Line, StoredState } from "./types.ts";
 
 export function graphOf(own: Folder, relatives: readonly Folder[] = []): Graph {
@@ -81,6 +81,12 @@ export function restoresOf(graph: Graph, line: Line): Line[] {
   return graph.lines.filter((it) => it !== line && found.has(it));
 }
 
+/** The line of another name from which `line` was restored. */
+export const parentElsewhere = ({ edges }: Graph, line: Line): Line | undefined =>
+  edges.find(
+    ({ kind, from, to }) => kind === "restored" && to === line && from.prefix !== line.prefix,
+  )?.from;
+
 /** The lines that the cluster of `line` has stored under other names. */
 export const namesakesOf = ({ edges }: Graph, line: Line): Line[] =>
   unique(
@@ -99,3 +105,20 @@ export const abandonedBeside = ({ lines }: Graph, line: Line): Line[] =>
       hasGoneOn(line, it) &&
       lastMsOf(it) < lastMsOf(line),
   );
+
+/**
+ * Whether the records say that `later` goes on in place of `earlier`. A copy that was given a lineage
+ * of its own does not, unless it has replaced that line.
+ */
+export function standsFor(graph: Graph, later: Line, earlier: Line): boolean {
+  const hasOwnLineage = !later.lineages.some((it) => it.startsWith(clusterIdOf(later.newest)));
+  return graph.edges.some(({ kind, from, to, isInferred }) => {
+    if (from !== earlier || to !== later || isInferred) return false;
+    if (kind === "restored") return later.record?.parent === earlier.id || !hasOwnLineage;
+    return kind === "replaced";
+  });
+}
+
+/** Whether an edge leads to the line that no ID proves. */
+export const isGuessed = ({ edges }: Graph, line: Line): boolean =>
+  edges.some(({ kind, to, isInferred }) => kind === "restored" && to === line && isInferred);

@@ -3,7 +3,7 @@
 import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";
 import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
-import { forksOf, sourcesOf } from "./graph.ts";
+import { forksOf, standsFor } from "./graph.ts";
 import { areOneFamily, hasGoneOn, hasLog, hasSavedSince } from "./lines.ts";
 import { followsById, liveLogs, type Standing, standingOf } from "./logs.ts";
 import type { SelectedStates } from "./selection.ts";
@@ -14,6 +14,11 @@ import type { Graph, Line, StoredState } from "./types.ts";
 export interface Tip<State extends StoredState = StoredState> {
   readonly line: Line;
   readonly state: State;
+}
+
+interface LogTip extends Tip<ArchivedHistory> {
+  /** The histories of its family. */
+  readonly among: readonly ArchivedHistory[];
 }
 
 interface BackupTip extends Tip<Manifest> {
@@ -32,16 +37,17 @@ export function headsOf(graph: Graph, selection: SelectedStates): Tip[] {
   const offered = offersOf(graph, selection);
   const lines = [...offered.keys()];
   const contenders = lines.filter((it) => !lines.some((later) => wasChosenOver(graph, later, it)));
-  const logs = contenders.flatMap((line) =>
-    liveLogs(historiesAround(graph, selection, line))
+  const logs = contenders.flatMap((line): LogTip[] => {
+    const among = historiesAround(graph, selection, line);
+    return liveLogs(among)
       .filter((it) => line.histories.includes(it))
-      .map((state) => ({ line, state })),
-  );
+      .map((state) => ({ line, state, among }));
+  });
   const backups = contenders.flatMap((line) =>
     newestBackups(graph, selection, line, offered.get(line) ?? [], logs),
   );
   const heads: Tip[] = [
-    ...logs.filter((log) => !backups.some((it) => supersedesLog(graph, selection, it, log, logs))),
+    ...logs.filter((log) => !backups.some((it) => supersedesLog(graph, it, log, logs))),
     ...backups.filter((other) => !backups.some((it) => supersedesBackup(graph, it, other))),
   ];
   return heads.sort((a, b) => lines.indexOf(a.line) - lines.indexOf(b.line));
@@ -105,7 +111,7 @@ const isUsersChoice = ({ record }: Line): boolean => record?.parent !== undefine
 const wasChosenOver = (graph: Graph, later: Line, earlier: Line): boolean =>
   later.since > earlier.since &&
   !areOneFamily(later, earlier) &&
-  (isUsersChoice(later) || sourcesOf(graph, later, "replaced").includes(earlier)) &&
+  (isUsersChoice(later) || standsFor(graph, later, earlier)) &&
   !hasGoneOn(earlier, later);
 
 /** Whether clients may have used either line, as far as their backups show. */
@@ -120,23 +126,17 @@ function mayBothBeInUse(graph: Graph, a: Line, b: Line): boolean {
   return isCopiedDisk || hasSavedSince(earlier, later);
 }
 
-/** How a backup stands to a live log. */
-function standingTo(
-  graph: Graph,
-  selection: SelectedStates,
-  backup: Tip<Manifest>,
-  log: Tip<ArchivedHistory>,
-): Standing | "Unrelated" {
-  if (!areOneFamily(backup.line, log.line)) return "Unrelated";
-  // If both lines are archived, the recorded ends of their logs are the better evidence.
-  if (!hasLog(backup.line) && mayBothBeInUse(graph, backup.line, log.line)) return "Unrelated";
-  if (backup.state.possiblyStale) return "Earlier";
-  const standing = standingOf(backup.state, log.state, historiesAround(graph, selection, log.line));
+/** Whether the line's backups are ordered with the log. If both lines are archived, their recorded ends always do that. */
+const isComparable = (graph: Graph, line: Line, log: LogTip): boolean =>
+  areOneFamily(line, log.line) && (hasLog(line) || !mayBothBeInUse(graph, line, log.line));
+
+function standingTo(backup: Manifest, { state, among }: LogTip): Standing {
+  if (backup.possiblyStale) return "Earlier";
+  const standing = standingOf(backup, state, among);
+  if (standing !== "Rival") return standing;
   // A rival's backup counts for as long as the log reaches back to it.
-  const isInWindow = log.state.bases.some(
-    (it) => sequenceOf(it.manifest) < sequenceOf(backup.state),
-  );
-  return standing === "Rival" && !isInWindow ? "Earlier" : standing;
+  const isInWindow = state.bases.some(({ manifest }) => sequenceOf(manifest) < sequenceOf(backup));
+  return isInWindow ? "Rival" : "Earlier";
 }
 
 /** Of the line's backups that no log has superseded, the newest, and the newest that is a log's rival. */
@@ -145,14 +145,15 @@ function newestBackups(
   selection: SelectedStates,
   line: Line,
   backups: readonly Manifest[],
-  logs: readonly Tip<ArchivedHistory>[],
+  logs: readonly LogTip[],
 ): BackupTip[] {
   const stretches = stretchesOf({ histories: historiesAround(graph, selection, line) });
   const bases = new Set(stretches.flatMap((it) => it.bases.map(({ manifest }) => manifest.key)));
+  const comparable = logs.filter((it) => isComparable(graph, line, it));
   const later: Manifest[] = [];
   const rivals: Manifest[] = [];
   for (const state of backups.filter(({ key }) => !bases.has(key))) {
-    const standings = logs.map((log) => standingTo(graph, selection, { line, state }, log));
+    const standings = comparable.map((log) => standingTo(state, log));
     if (!standings.includes("Earlier")) (standings.includes("Rival") ? rivals : later).push(state);
   }
   return [later, rivals].flatMap((some) => {
@@ -193,15 +194,14 @@ const decidesRivalry = ({ line }: BackupTip): boolean => isUsersChoice(line) && 
 
 function supersedesLog(
   graph: Graph,
-  selection: SelectedStates,
   backup: BackupTip,
-  log: Tip<ArchivedHistory>,
-  logs: readonly Tip<ArchivedHistory>[],
+  log: LogTip,
+  logs: readonly LogTip[],
 ): boolean {
   const rivals = logsAround(log.line, logs).filter((it) => it !== log);
   const isOwnLog = backup.line === log.line && rivals.every(({ line }) => line !== log.line);
   if (rivals.length > 0 && !isOwnLog && !decidesRivalry(backup)) return false;
-  return standingTo(graph, selection, backup, log) === "Later";
+  return isComparable(graph, backup.line, log) && standingTo(backup.state, log) === "Later";
 }
 
 function supersedesBackup(graph: Graph, backup: BackupTip, other: BackupTip): boolean {

@@ -199,3 +199,14 @@ function isLaterUnseen(backup: Manifest, history: ArchivedHistory): boolean {
   if (history.origin !== undefined && sequenceOf(history) > sequenceOf(backup)) return false;
   return Date.parse(backup.startTime) > end.endMs;
 }
+
+/** Whether `head` has the lineage of `earlier`, and yet nothing shows that it has the data of any other log. */
+export function seemsEmptied(
+  head: ArchivedHistory,
+  earlier: ArchivedHistory,
+  all: readonly ArchivedHistory[],
+): boolean {
+  if (head.lineage !== earlier.lineage || areOfOneCluster(head, earlier)) return false;
+  const ancestry = ancestryOf(head, all);
+  return !all.some((it) => !isSameLog(it, head) && overlap(ancestryOf(it, all), ancestry));
+}

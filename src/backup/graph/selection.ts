@@ -4,7 +4,7 @@ import { type ArchivedHistory, manifestsOf } from "../archive/index.ts";
 import { ancestorsMax, newestFirst } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
 import { defaultCommandOf } from "./default-schedule.ts";
-import { lineOf, sourcesOf } from "./graph.ts";
+import { lineOf, restoresOf, sourcesOf, standsFor } from "./graph.ts";
 import { linkedLineages, splitsIn } from "./inferred/families.ts";
 import { hasGoneOn } from "./lines.ts";
 import type { Graph, Labels, Line, StoredState } from "./types.ts";
@@ -16,7 +16,7 @@ export interface Narrowing {
   readonly ancestors?: readonly string[];
 }
 
-export interface SelectedStates extends Pick<Narrowing, "schedule"> {
+export interface SelectedStates extends Pick<Narrowing, "schedule" | "lineage"> {
   /** Each has at least one of `states`. */
   readonly lines: readonly Line[];
   readonly states: ReadonlySet<StoredState>;
@@ -40,12 +40,13 @@ export function select(graph: Graph, narrowing: Narrowing): SelectedStates {
   const isScheduled = (state: StoredState): boolean =>
     (schedule ?? state.schedule) === state.schedule || heirs.has(state);
   const lines = graph.lines.filter((it) => labelled.has(it) && it.states.some(isScheduled));
-  return { schedule, lines, states: new Set(lines.flatMap((it) => it.states.filter(isScheduled))) };
+  return {
+    schedule,
+    lineage,
+    lines,
+    states: new Set(lines.flatMap((it) => it.states.filter(isScheduled))),
+  };
 }
-
-/** The family misses a line with a new lineage, and one whose parent has since saved without a quorum. */
-const standsFor = (graph: Graph, later: Line, earlier: Line): boolean =>
-  later.record?.parent === earlier.id || sourcesOf(graph, later, "replaced").includes(earlier);
 
 /**
  * A default schedule is named after its lineage, so a cluster that is restored on new machines gets another.
@@ -68,6 +69,27 @@ export const linesOfFamily = (
   lines: readonly Line[],
   { lineage, ancestors = [] }: Labels,
 ): Line[] => lines.filter(({ family }) => [lineage, ...ancestors].some((it) => family.has(it)));
+
+/** The lines of other lineages that were restored from this one. `guessed` has those that no record leads to. */
+export function heirsOf(
+  graph: Graph,
+  { lineage }: Labels,
+): Record<"proven" | "guessed", readonly Line[]> {
+  const own = graph.lines.filter(({ lineages }) => lineages.includes(lineage));
+  const restored = own.flatMap((it) => restoresOf(graph, it));
+  // The lineage's own backups may all be deleted.
+  const heirs = graph.lines.filter(
+    (it) => !own.includes(it) && (restored.includes(it) || it.newest.ancestors?.includes(lineage)),
+  );
+  const unproven = heirs.filter(
+    (it) => it.record?.parent === undefined && it.record?.replaces === undefined,
+  );
+  const guessed = new Set(unproven.flatMap((it) => [it, ...restoresOf(graph, it)]));
+  return {
+    proven: heirs.filter((it) => !guessed.has(it)),
+    guessed: heirs.filter((it) => guessed.has(it)),
+  };
+}
 
 /** The lineages that a writer with these labels counts as its own. */
 export const familyOf = ({ own }: Graph, labels: Labels): ReadonlySet<string> =>
@@ -94,7 +116,10 @@ export function unprunedBy(graph: Graph, backup: Manifest): ReadonlySet<Manifest
     if (line === own) return !family.has(lineage) && origin?.line === undefined;
     return !replaced.includes(line) || !family.has(lineage);
   };
-  return new Set(graph.lines.flatMap((line) => line.backups.filter((it) => stays(line, it))));
+  // A cluster that was restored from this one prunes its own.
+  const heirs = restoresOf(graph, own);
+  const lines = graph.lines.filter((it) => !heirs.includes(it));
+  return new Set(lines.flatMap((line) => line.backups.filter((it) => stays(line, it))));
 }
 
 /** The backups that show where a family has split. Without them, the two clusters would prune each other again. */

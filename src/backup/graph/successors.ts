@@ -10,6 +10,7 @@ import {
 } from "../archive/index.ts";
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
+import { lineOf, namesakesOf } from "./graph.ts";
 import { growthOf, isSameLog } from "./logs.ts";
 import { parentsOf, promotionsIn } from "./parents.ts";
 import { refsTo } from "./starts.ts";
@@ -63,9 +64,11 @@ export function childrenOf(graph: Graph, newest: StoredState, takeover?: Handove
   });
 }
 
-function isRestoreFrom({ own }: Graph, newest: StoredState, edge: Edge): boolean {
+function isRestoreFrom(graph: Graph, newest: StoredState, edge: Edge): boolean {
   const { kind, from, to, start } = edge;
-  if (kind !== "restored" || from.prefix !== own.prefix) return false;
+  if (kind !== "restored" || from.prefix !== graph.own.prefix) return false;
+  // Under another name too, the cluster itself comes from its parent.
+  if (namesakesOf(graph, lineOf(graph, newest)).includes(to)) return false;
   if (edge.isInferred && !start.ancestors?.includes(newest.lineage)) return false;
   // After a fail-back, the newest state itself comes from that child. A later cluster may reuse its lineage.
   const id = start.origin?.identity?.isLate ? undefined : start.origin?.identity?.id;

@@ -94,8 +94,14 @@ export async function succeededInstead(
   const revision = earlier.backups.at(-1)?.revision ?? 0;
   // Its own log is too short for all the revisions since the earlier cluster's last backup.
   if (member.revision - revision > member.applied + 1) return last;
+  // A drill has the hash of its source too. Only the later line's own writes show which came from which.
+  const [first] = last.backups;
+  const forkedAt = Math.max(
+    revision,
+    first?.origin?.identity?.parentRevision ?? first?.revision ?? 0,
+  );
   const beyond = last.backups.filter(
-    (it) => revision < it.revision && it.revision <= member.revision,
+    (it) => forkedAt < it.revision && it.revision <= member.revision,
   );
   return await lineWithHash([last], beyond.slice(-1), asked);
 }

@@ -172,7 +172,8 @@ function recordOf(graph: Graph, own: RunningCluster, relations: Relations): OwnL
   const { since, parent, replaced = [] } = relations;
   const labels = own.given ?? newDefaultLabels(graph, own, relations);
   const stored = graph.lines.map(({ id }) => id);
-  const taken = [...stored, ...graph.lines.flatMap((it) => replacedIds(graph, it))];
+  const named = graph.lines.flatMap((it) => [it.record?.parent, ...replacedIds(graph, it)]);
+  const taken = unique([...stored, ...named]);
   // These name no stored line. They only let a replaced cluster know itself if it returns.
   const remembered = replaced
     .flatMap((it) => [...it.ids, ...replacedIds(graph, it)])

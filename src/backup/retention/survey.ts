@@ -44,10 +44,11 @@ export function survey(graph: Graph, scope: PruneScope, nowMs: number): Survey {
       (backup.kind === "storing" && nowMs - backup.sinceMs > claimMs)) &&
     family.has(backup.lineage);
   const unfinished = backups.filter(isDead);
+  const damaged = new Set(labelled.filter((it) => visibleDamage(it) !== undefined));
   const problemOf = (backup: StoredBackup): string | undefined => {
     if (backup.kind === "unknown") return backup.why && `${backup.why}; ${backup.key} is kept.`;
-    const damage = hasManifest(backup) && labelled.includes(backup) && visibleDamage(backup);
-    return damage ? `${backup.key} ${damage}: it cannot be restored and is kept.` : undefined;
+    if (!hasManifest(backup) || !damaged.has(backup)) return undefined;
+    return `${backup.key} ${visibleDamage(backup)}: it cannot be restored and is kept.`;
   };
   return {
     ours,

@@ -10,7 +10,14 @@ import {
   type WholeBackup,
 } from "../catalog/catalog.ts";
 import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
-import { familyOf, type Graph, graphOf, type SelectedStates } from "../graph/index.ts";
+import {
+  familyOf,
+  type Graph,
+  graphOf,
+  heirsOf,
+  lineOf,
+  type SelectedStates,
+} from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { CopyOptions } from "../options.ts";
 import { scopeOf } from "../retention/housekeeping.ts";
@@ -42,20 +49,39 @@ export function mayBeCopied(backup: WholeBackup, o: CopyOptions, nowMs: number):
 
 /**
  * The options for each run of retention in the second storage: the given ones, and then those of each restored
- * cluster that has other labels. So a cluster's copies never push out those of its parent.
+ * cluster that has other labels. So a cluster's copies never push out those of its parent. A cluster that only a
+ * guess links to the given labels is not pruned.
  */
 export function schedulesOf(
   o: CopyOptions,
   graph: Graph,
   sources: readonly Manifest[],
 ): CopyOptions[] {
-  const family = familyOf(graph, o);
+  const copied = new Set(sources);
   const followed = new Map<string, CopyOptions>();
-  for (const { schedule, lineage, ancestors = [] } of sources.toSorted(newestFirst).reverse()) {
-    if (schedule === undefined || (schedule === o.schedule && family.has(lineage))) continue;
-    followed.set(`${schedule} ${lineage}`, { ...o, schedule, lineage, ancestors });
+  for (const line of heirsOf(graph, o).proven) {
+    for (const backup of line.backups.filter((it) => copied.has(it))) {
+      const { schedule, lineage, ancestors = [] } = backup;
+      if (schedule === undefined || (schedule === o.schedule && lineage === o.lineage)) continue;
+      followed.set(`${schedule} ${lineage}`, { ...o, schedule, lineage, ancestors });
+    }
   }
   return [o, ...followed.values()];
+}
+
+/** Says how to prune the newest copies, if the given rules do not. */
+export function aboutGuessed(
+  o: CopyOptions,
+  graph: Graph,
+  sources: readonly Manifest[],
+): string | undefined {
+  const [newest] = sources.filter(({ schedule }) => schedule !== undefined).sort(newestFirst);
+  if (newest === undefined || o.retention === undefined) return undefined;
+  if (!heirsOf(graph, o).guessed.includes(lineOf(graph, newest))) return undefined;
+  return (
+    "The newest copies are of a cluster that was probably restored from this one, so these rules do not delete them. " +
+    `To prune them, copy with --schedule=${newest.schedule} --lineage=${newest.lineage}.`
+  );
 }
 
 /** Leaves out what retention would delete at once, because the next run would copy that again. */
@@ -67,10 +93,15 @@ export function worthCopying(
 ): Manifest[] {
   const keys = new Set(missing.map(({ key }) => key));
   const backups = [...copies.filter(({ key }) => !keys.has(key)), ...missing];
-  const dropped = schedules.flatMap((o) => {
-    const scope = scopeOf(o, o.schedule);
-    const graph = graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } });
-    return retain(intactOf(survey(graph, scope, nowMs).ours), o.retention ?? {}, nowMs).dropped;
-  });
-  return missing.map(({ manifest }) => manifest).filter((it) => !dropped.includes(it));
+  const dropped = new Set(
+    schedules.flatMap((o) => {
+      const scope = scopeOf(o, o.schedule);
+      const graph = graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } });
+      return retain(intactOf(survey(graph, scope, nowMs).ours), o.retention ?? {}, nowMs).dropped;
+    }),
+  );
+  const kept = missing.filter(({ manifest }) => !dropped.has(manifest));
+  // Ages are measured along the stored backups, so retention may drop more once some are left out.
+  if (kept.length < missing.length) return worthCopying(schedules, copies, kept, nowMs);
+  return kept.map(({ manifest }) => manifest);
 }

@@ -12,7 +12,7 @@ import {
 } from "../catalog/catalog.ts";
 import { isSafetyBackup, newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
-import { aboutUnpruned, type Outlook, outlookOf } from "../choice/outlook.ts";
+import { aboutOtherLines, type Outlook, outlookOf } from "../choice/outlook.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { backupWithKey, graphOf, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -25,9 +25,9 @@ import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
-import { followedIn, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
+import { aboutGuessed, followedIn, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
 import { assertDistinct } from "./distinct.ts";
-import { newerLeftOut } from "./left-out.ts";
+import { aboutOtherSchedules, newerLeftOut } from "./left-out.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
@@ -53,7 +53,12 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   const schedules = schedulesOf(o, first, sources);
   const prune = async (): Promise<boolean> => {
     let hasDeleted = false;
-    for (const it of schedules) hasDeleted = (await retention(it, to)) || hasDeleted;
+    let kept = 0;
+    for (const it of schedules) {
+      hasDeleted = (await retention(it, to)) || hasDeleted;
+      kept += to.pruned?.kept ?? 0;
+    }
+    if (to.pruned !== undefined) to.pruned = { ...to.pruned, kept };
     return hasDeleted;
   };
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
@@ -80,11 +85,15 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     const message = `${summary}. ${leftOut.message}`;
     return { outcome: "Failed", reason: "InvalidConfig", message, ...figures() };
   }
+  const remarks = [
+    aboutGuessed(o, first, sources),
+    !leftOut && aboutOtherSchedules(first, sources),
+  ];
   const outlook = await outlookAfter(o, sources, to);
   const warning = warningField([leftOut?.message, outlook.warning]);
   return {
     outcome: "Succeeded",
-    message: [`${summary}.`, warning.warning, outlook.remark].filter(Boolean).join(" "),
+    message: [`${summary}.`, warning.warning, outlook.remark, ...remarks].filter(Boolean).join(" "),
     ...warning,
     outlook: leftOut === undefined ? outlook.verdict : "Other",
     ...figures(),
@@ -126,9 +135,16 @@ function outlookAfter(o: CopyOptions, sources: readonly Manifest[], to: Job): Pr
   return checkRestore(storeOf(o, to), to, (written) => {
     const backup = newest && backupWithKey(written.graph, newest.key);
     const outlook = outlookOf(written, backup);
-    if (outlook.warning !== undefined)
-      return { ...outlook, warning: `This is about the second storage. ${outlook.warning}` };
-    return { ...outlook, ...(backup && aboutUnpruned(written, backup)) };
+    if (backup === undefined && outlook.warning === undefined)
+      return {
+        verdict: "Unchecked",
+        remark: "No backup could be copied, so no restore was checked.",
+      };
+    const { warning, ...rest } =
+      backup && outlook.verdict === "Newest"
+        ? { ...outlook, ...aboutOtherLines(written, backup) }
+        : outlook;
+    return { ...rest, ...(warning && { warning: `This is about the second storage. ${warning}` }) };
   });
 }
 

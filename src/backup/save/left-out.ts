@@ -43,12 +43,33 @@ export function newerLeftOut(
   const successor = newer.find((it) => lineOf(graph, it).since > sequenceOf(last));
   const newest = successor ?? newer[0];
   if (newest === undefined || copied.has(newest.key)) return undefined;
+  if (!hasSameFlags(newest)) {
+    const message =
+      `The cluster was restored, and has no backup with this schedule yet, so ${newest.key} was not copied. Take one. ` +
+      `If the schedule has changed, copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on.`;
+    return { hasStopped: false, message };
+  }
   const label = newest.schedule === last.schedule ? "lineage" : "schedule";
   return {
-    hasStopped: successor !== undefined && command !== undefined && hasSameFlags(successor),
+    hasStopped: successor !== undefined && command !== undefined,
     message:
       `The newer backup ${newest.key} was not copied, because it has another ${label}. If its cluster has ` +
       `replaced this one, copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on. ` +
       "Otherwise give it a --cluster of its own, and delete its backups under this name.",
   };
+}
+
+/** A cluster may have several schedules on purpose, so this is no warning. */
+export function aboutOtherSchedules(
+  graph: Graph,
+  sources: readonly Manifest[],
+): string | undefined {
+  const [last] = sources.toSorted(newestFirst);
+  if (last === undefined) return undefined;
+  const newer = lineOf(graph, last).backups.filter(
+    (it) => newestFirst(it, last) < 0 && it.schedule !== last.schedule && !it.archive?.extra,
+  );
+  const newest = newer.at(-1);
+  if (newest === undefined) return undefined;
+  return `Newer backups of this cluster that were not copied, because they have another schedule or none: ${newer.length}. The newest is ${newest.key}.`;
 }

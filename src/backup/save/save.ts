@@ -84,9 +84,10 @@ async function outlookAfter(
       return { verdict: "Unchecked", remark };
     }
     const outlook = outlookOf(written, backup);
-    return outlook.verdict === "Other"
-      ? outlook
-      : { ...aboutOtherLines(written, backup), ...outlook };
+    // A restore that takes this backup may still surprise its user, as after an emptied disk.
+    return outlook.verdict === "Newest"
+      ? { ...outlook, ...aboutOtherLines(written, backup) }
+      : outlook;
   });
 }
 

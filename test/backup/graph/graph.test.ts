@@ -61,6 +61,15 @@ for (const [what, writer] of Object.entries({ "an ID": original, etcd: withoutId
   });
 }
 
+test("a restored cluster under two names is not its own successor", async () => {
+  const bucket = new TestBucket();
+  const second = restored("b", 20, ["a"], true);
+  await bucket.save(original, 10);
+  await bucket.save(second, 20);
+  await bucket.save({ ...second, prefix: elsewhere }, 30);
+  assert.match((await bucket.newest()).warning ?? "", /^This cluster has newer data under/);
+});
+
 test("a fail-back with the old token and the old lineage is the other site's successor", async () => {
   const bucket = new TestBucket();
   const firstMs = msOf(10);
@@ -82,6 +91,10 @@ test("a cluster that has replaced another under a new lineage is taken, also for
   );
   for (const choice of [{}, { lineage }])
     assert.equal((await bucket.newest(choice)).manifest?.key, key);
+  assert.match(
+    (await bucket.newest({ lineage })).warning ?? "",
+    /restored in place of .*revision 10/,
+  );
   const returned = await bucket.save(original, 30);
   await assert.rejects(bucket.newest(), { code: "AmbiguousSource" });
   assert.equal((await bucket.newest({ lineage })).manifest?.key, returned.key);
@@ -125,6 +138,34 @@ test("the backups of a tool that was rolled back stop no restore, and are not pr
   );
 });
 
+test("another machine with the same cluster ID does not join a line", async () => {
+  const bucket = new TestBucket();
+  await bucket.save(restored("b", 20, ["a"], true), 20);
+  await bucket.save({ lineage: `${madeManifest(0).cluster.clusterID}-123abc`, origin: {} }, 30);
+  await assert.rejects(bucket.newest(), { code: "AmbiguousSource" });
+});
+
+test("a second storage takes a cluster whose first storage has never had its parent", async () => {
+  const newestAfter = async (label: string) => {
+    const bucket = new TestBucket();
+    await bucket.save(original, 10);
+    const origin = { identity: { id: "b", parents: ["a"] }, line: { id: "b", since: msOf(20) } };
+    await bucket.save({ lineage: label, origin }, 20);
+    return (await bucket.newest()).manifest?.revision;
+  };
+  assert.equal(await newestAfter(madeManifest(0).cluster.clusterID), 20);
+  await assert.rejects(newestAfter("a-copy"), { code: "AmbiguousSource" });
+});
+
+test("a copied disk under a name of its own is not the cluster's newer data", async () => {
+  const bucket = new TestBucket();
+  const origin = { ...original.origin, line: { id: "a", since: msOf(20) }, places: ["there"] };
+  await bucket.save(original, 10);
+  await bucket.save({ prefix: elsewhere, origin }, 20, { revision: 99 });
+  await bucket.save(original, 30);
+  assert.equal((await bucket.newest()).warning, undefined);
+});
+
 test("a drill's log without its backups is no warning, and expires a day after its end", async () => {
   const bucket = new TestBucket();
   const source = await bucket.archive(original, 0, 30);
@@ -158,7 +199,7 @@ test("a clone leaves its parent's log alone, although that has no base", async (
 
 const contradictions: Record<string, Writer> = {
   "two IDs in one line": { origin: { ...restored("b", 20, ["a"]).origin, identity: { id: "x" } } },
-  "a line that is its own ancestor": restored("a", 0, ["b"]),
+  "a line that is its own ancestor": restored("a", 0, ["b"], true),
 };
 
 for (const [what, writer] of Object.entries(contradictions)) {

@@ -25,7 +25,10 @@ export function inferredWithin(lines: readonly Line[]): Edge[] {
 function likelyParents(line: Line, earlier: readonly Line[]): Line[] {
   const { record, newest, ids, lineages } = line;
   const isFork = earlier.some((it) => overlap(it.ids, ids));
-  if (record?.parent !== undefined || isFork || beganEmpty(newest)) return [];
+  const hasParentById = earlier.some((it) =>
+    overlap(it.ids, newest.origin?.identity?.parents ?? []),
+  );
+  if (record?.parent !== undefined || hasParentById || isFork || beganEmpty(newest)) return [];
   // An emptied cluster keeps its lineage, and with it the ancestors.
   const hasNewLineage = !earlier.some((it) => overlap(it.lineages, lineages));
   const [nearest] = newest.ancestors ?? [];

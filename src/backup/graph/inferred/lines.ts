@@ -25,20 +25,24 @@ export function unrecordedLines(all: readonly StoredState[]): (state: StoredStat
     const byLabels = lineWith(
       (it) => it.lineage === state.lineage && clusterIdOf(it) === clusterIdOf(state),
     );
-    // A tool that was rolled back names the cluster after its cluster ID, whatever lineage it has inherited.
-    const byClusterId = isNamedAfterClusterId(state)
-      ? lineWith((it) => clusterIdOf(it) === clusterIdOf(state) && areInOrder(it, state))
-      : undefined;
+    const byClusterId = lineWith((it) => isAfterRollback(state, it));
     return byLabels ?? byClusterId ?? lineOfLineage(archivedAs.get(state.lineage) ?? state.lineage);
   };
 }
 
-const isNamedAfterClusterId = (state: StoredState): boolean =>
-  state.lineage.replace(/-[\da-f]{6}$/, "") === clusterIdOf(state);
-
-/** Whether the later one has no lower revision. An emptied cluster has the same cluster ID, but fails this. */
-const areInOrder = (a: StoredState, b: StoredState): boolean =>
-  (sequenceOf(a) - sequenceOf(b)) * (revisionOf(a) - revisionOf(b)) >= 0;
+/**
+ * A cluster that is restored in place inherits its default lineage. If the tool is then rolled back, it names the
+ * cluster after its cluster ID instead. That name ends in a hash of the place, if the peers are on loopback.
+ */
+function isAfterRollback(state: StoredState, recorded: StoredState): boolean {
+  const { line, places = [] } = recorded.origin ?? {};
+  const clusterId = clusterIdOf(recorded);
+  if (line?.replaces === undefined || clusterIdOf(state) !== clusterId) return false;
+  const names = [clusterId, ...places.map((it) => `${clusterId}-${it.slice(0, 6)}`)];
+  // An emptied cluster has the same cluster ID, but its revision has gone back.
+  const order = sequenceOf(state) - sequenceOf(recorded);
+  return names.includes(state.lineage) && order * (revisionOf(state) - revisionOf(recorded)) >= 0;
+}
 
 /** One cluster may have been saved under one lineage and archived under another. Maps the first to the second. */
 function archiveLineages(all: readonly StoredState[]): ReadonlyMap<string, string> {

@@ -4,6 +4,8 @@ import {
   type CopyStatus,
   type EtcdBackup,
   inResourceTerms,
+  isHandedOver,
+  isStandby,
   nextCondition,
 } from "../../types/index.ts";
 import { isBeingRestored } from "../objects/jobs.ts";
@@ -48,7 +50,7 @@ export function planCopy(o: ObservedSchedule, refusal?: string): PartPlan {
     // A failed Job stays until the next one is due, for its log.
     if (isDue || job.state !== "failed") step = removal(job);
   } else if (job.prunes && isRestoring) step = removal(job);
-  const text = { type: "Copied", ...verdict(last, newest, digest, job) } as const;
+  const text = { type: "Copied", ...verdict(o, last, newest, digest) } as const;
   const condition = nextCondition(schedule, text, timeText(o.nowMs));
   return { status: last ? { copy: last } : {}, step, condition };
 }
@@ -116,10 +118,10 @@ function ended(
 }
 
 function verdict(
+  { cluster, copyJob: job }: ObservedSchedule,
   last: CopyStatus | undefined,
   newest: EtcdBackup | undefined,
   digest: string | undefined,
-  job: CopyJob | undefined,
 ) {
   if (newest === undefined) {
     const message = "the copy starts after the next successful backup";
@@ -129,7 +131,8 @@ function verdict(
     const message = `${last.message} (next try at ${timeText(retryMs(last))}, or after the next backup)`;
     return { status: "False", reason: "CopyFailed", message } as const;
   }
-  if (last?.restoreProblem !== undefined)
+  // After a switchover, a restore of this name is meant to refuse, and no later copy would end that.
+  if (last?.restoreProblem !== undefined && !isHandedOver(cluster) && !isStandby(cluster))
     return { status: "False", reason: "CopyNotRestorable", message: last.restoreProblem } as const;
   if (last !== undefined && last.digest === digest)
     return { status: "True", reason: "CopyComplete", message: last.message } as const;
