@@ -5,6 +5,7 @@ import { dueMsOf, endOf, takerOf } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import {
   childrenOf,
+  endMsOf,
   type Graph,
   isBackup,
   isHistory,
@@ -12,6 +13,7 @@ import {
   lineOf,
   nameOf,
   namesakesOf,
+  overlap,
   revisionOf,
   type StoredState,
   takeoverAt,
@@ -50,13 +52,17 @@ export function aboutOtherNames(graph: Graph, chosen: ChosenState, nowMs: number
   return [...newerUnderOtherNames(graph, newest), ...outliving];
 }
 
-/** The revisions of one cluster need no clock to be compared. */
+/** The revisions of one cluster need no clock to be compared. But at another place, it may be a copy of the disk. */
 function newerUnderOtherNames(graph: Graph, newest: StoredState): string[] {
-  return namesakesOf(graph, lineOf(graph, newest)).flatMap((line) => {
+  const own = lineOf(graph, newest);
+  return namesakesOf(graph, own).flatMap((line) => {
     const revision = line.states.reduce((most, it) => Math.max(most, revisionOf(it)), 0);
-    if (revision <= revisionOf(newest)) return [];
+    const mayBeCopy = !overlap(own.places, line.places);
+    if (revision <= revisionOf(newest) || (mayBeCopy && lastMsOf(line) < endMsOf(newest)))
+      return [];
+    const who = mayBeCopy ? "This cluster, or a copy of its disk," : "This cluster";
     const name = nameOf(line);
-    return `This cluster has newer data under the name ${name} (revision ${revision}, ${utcText(lastMsOf(line))}). To restore that, set --cluster=${name}.`;
+    return `${who} has newer data under the name ${name} (revision ${revision}, ${utcText(lastMsOf(line))}). To restore that, set --cluster=${name}.`;
   });
 }
 

@@ -1,7 +1,6 @@
 /** The edges that recorded IDs prove (DESIGN.md#edges). Does no I/O. */
 
 import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
-import { hasGoneOn } from "./lines.ts";
 import { promotionsIn } from "./parents.ts";
 import { nearestParent, startsIn } from "./starts.ts";
 import { overlap } from "./states.ts";
@@ -38,11 +37,7 @@ export const continuations = (sources: readonly Line[], targets: readonly Line[]
   sources.flatMap((from) =>
     targets
       .filter((to) => from.since <= to.since && overlap(from.ids, to.ids))
-      .map((to): Edge => {
-        const isCopiedDisk = !overlap(from.places, to.places) && hasGoneOn(from, to);
-        const kind = isCopiedDisk ? "forked" : "continued";
-        return { kind, from, to, start: to.states[0], isInferred: false };
-      }),
+      .map((to): Edge => ({ kind: "continued", from, to, start: to.states[0], isInferred: false })),
   );
 
 /** The restores from the lines of one folder to those of another. */

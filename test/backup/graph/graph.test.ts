@@ -157,11 +157,12 @@ test("a second storage takes a cluster whose first storage has never had its par
   await assert.rejects(newestAfter("a-copy"), { code: "AmbiguousSource" });
 });
 
-test("a copied disk under a name of its own is not the cluster's newer data", async () => {
+test("a copied disk under a name of its own is named only while it has stored last", async () => {
   const bucket = new TestBucket();
   const origin = { ...original.origin, line: { id: "a", since: msOf(20) }, places: ["there"] };
   await bucket.save(original, 10);
   await bucket.save({ prefix: elsewhere, origin }, 20, { revision: 99 });
+  assert.match((await bucket.newest()).warning ?? "", /or a copy of its disk, has newer data/);
   await bucket.save(original, 30);
   assert.equal((await bucket.newest()).warning, undefined);
 });

@@ -177,6 +177,15 @@ export const backupMutants: readonly BackupMutant[] = [
     seed: "defaults/plain/wipes/1.2",
   },
   {
+    name: "save-asks-nothing",
+    breaks: "a save warns unless a restore would take its data",
+    file: "backup/save/save.ts",
+    find: "await outlookAfter(o, manifest, job);",
+    put: "undefined;",
+    diesOf: /a save tells what a restore does/,
+    seed: "defaults/plain/wipes/1.2",
+  },
+  {
     name: "namesake-takes-over",
     breaks: "a handover has one standby",
     file: "backup/standby/takeover.ts",
