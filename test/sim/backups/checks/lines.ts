@@ -63,10 +63,12 @@ function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
 export function hasStrangers(scene: Scene, name: string, sinceMs: number): boolean {
   const lives = contenders(scene, name, sinceMs);
   if (scene.swarm.hasDefaults) {
-    // Without an ID, only the histories that a restore has named show a parent.
+    // Without an ID, only the histories that a restore has named show a parent. Two copies from another name show none.
+    const hasParentHere = (life: Life): boolean =>
+      life.descent.some((it) => it !== life && it.owner.name === name);
     const isLinked = (it: Life): boolean =>
       it.isRelatedTo(lives[0] as Life) &&
-      (haveIds(scene, [it]) || (it.birth === "restore" && it.hasPast));
+      (haveIds(scene, [it]) || (it.birth === "restore" && it.hasPast && hasParentHere(it)));
     return !lives.slice(1).every(isLinked);
   }
   const linking = scene.ledger.soundBackups(name, sinceMs).map(({ life }) => life.owner);

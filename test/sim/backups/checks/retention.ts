@@ -4,7 +4,7 @@ import type { Life } from "../model/life.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
-import { isListed, type StoredBackup, type StoredSegment } from "./ledger.ts";
+import { isListed, type StoredBackup } from "./ledger.ts";
 import { haveIds } from "./lines.ts";
 
 const isScheduled = ({ manifest }: StoredBackup): boolean =>
@@ -114,14 +114,17 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   const lineOf = (it: StoredBackup | undefined) => it?.manifest?.origin?.line?.id;
   const isOfParent = (it: StoredBackup): boolean =>
     life.birth === "rollback" && !haveIds(scene, [life]) && lineOf(it) !== lineOf(sound.at(-1));
+  // A log that has lost its record and its bases has no known owner, so nobody may delete it. With a base,
+  // it passes to the schedule of that base. A save keeps that for a day, which is longer than any story.
+  const isOwned = (history: string): boolean =>
+    !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
   const old = sound
+    .filter(({ manifest }) => manifest?.archive?.histories.every(isOwned) ?? true)
     .filter((it) => it.storedMs > forkMs && it.storedMs < limitMs && !last.includes(it))
     .find((it) => isDated(it) && !isOfParent(it));
-  // A log that has lost its record and its bases has no known owner, so nobody may delete it.
-  const isOwned = ({ history }: StoredSegment): boolean =>
-    !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
   const oldLog = ledger.segments.find(
-    (it) => it.life === life && it.goneMs === undefined && it.storedMs < limitMs && isOwned(it),
+    (it) =>
+      it.life === life && it.goneMs === undefined && it.storedMs < limitMs && isOwned(it.history),
   );
   const found = old ?? oldLog;
   if (found !== undefined)
