@@ -40,6 +40,8 @@ export interface Written {
   /** For the commands in the advice. */
   readonly uri: string;
   readonly nowMs: number;
+  /** Set by `copy`: the first storage, and the backups that it may copy from there, oldest first. */
+  readonly source?: { readonly uri: string; readonly backups: readonly Manifest[] };
 }
 
 const problem = (warning: string): Outlook => ({ verdict: "Other", warning });
@@ -90,24 +92,25 @@ const isBaseOf = ({ stretches }: ArchivedHistory, { key }: Manifest): boolean =>
   stretches.at(-1)?.bases.some(({ manifest }) => manifest.key === key) === true;
 
 function aboutRefusal(
-  { graph, uri }: Written,
+  written: Written,
   { candidates, lines }: SeveralClusters,
   newest: StoredState | undefined,
 ): string {
-  const own = newest && lineOf(graph, newest);
+  const own = newest && lineOf(written.graph, newest);
   const other = lines.findLast((it) => own !== undefined && it !== own && it.backups.length > 0);
   return (
     `A restore would now refuse to choose. ${candidates} ` +
     "Give each cluster a name or a prefix of its own, and delete the backups that you do not need." +
-    (other === undefined ? "" : ` ${howToDelete(uri, other, other.backups)}`)
+    (other === undefined ? "" : ` ${howToDelete(written, other, other.backups)}`)
   );
 }
 
 function aboutOlder(
-  { graph, uri }: Written,
+  written: Written,
   chosen: StoredState | undefined,
   newest: StoredState,
 ): Outlook {
+  const { graph, uri } = written;
   const result =
     chosen === undefined
       ? "A restore would now refuse, because it finds no verified backup."
@@ -124,7 +127,7 @@ function aboutOlder(
   const isOwnOrHeir = other === own || restoresOf(graph, own).some((it) => it === other);
   if (other === undefined || isOwnOrHeir || other.backups.length === 0) return problem(result);
   return problem(
-    `${result} If that cluster is gone, delete its backups. ${howToDelete(uri, other, other.backups)}`,
+    `${result} If that cluster is gone, delete its backups. ${howToDelete(written, other, other.backups)}`,
   );
 }
 
@@ -165,7 +168,8 @@ export function aboutOtherLines(written: Written, backup: Manifest): Partial<Out
 }
 
 /** Names the last line with backups that this backup's cluster will never prune. */
-function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<Outlook, "remark"> {
+function aboutUnpruned(written: Written, backup: Manifest): Pick<Outlook, "remark"> {
+  const { graph } = written;
   const unpruned = unprunedBy(graph, backup);
   const line = graph.lines.findLast(({ backups }) => backups.some((it) => unpruned.has(it)));
   if (line === undefined) return {};
@@ -175,7 +179,7 @@ function aboutUnpruned({ graph, uri }: Written, backup: Manifest): Pick<Outlook,
       ? choiceOf(backups.at(-1) as Manifest)
       : choiceOfLine(graph, line);
   return {
-    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(uri, line, backups)}`,
+    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(written, line, backups)}`,
   };
 }
 
@@ -198,12 +202,21 @@ function aboutOtherName(graph: Graph, own: Line): Pick<Outlook, "remark"> {
 }
 
 /** The command names the oldest of `backups`, so that a user who runs it without thought loses least. */
-function howToDelete(uri: string, line: Line, backups: readonly Manifest[]): string {
-  const { key, lineage, origin } = backups[0] as Manifest;
-  const command = `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
-  const label = origin?.line ? `the ID ${line.id}` : `the lineage ${lineage}`;
+function howToDelete({ uri, source }: Written, line: Line, backups: readonly Manifest[]): string {
+  const oldest = backups[0] as Manifest;
+  const label = oldest.origin?.line ? `the ID ${line.id}` : `the lineage ${oldest.lineage}`;
   const which = backups.length === 1 ? "the only one" : `the oldest of ${backups.length}`;
-  const flags = uri.startsWith("file:") ? "" : " Add the flags of that storage.";
   // The writer may be the drill or the emptied cluster, so only the user knows whose backups can go.
-  return `Only if you no longer need the backups with ${label}: ${command} deletes ${which} for good.${flags}`;
+  const advice = `Only if you no longer need the backups with ${label}: ${deleteCommand(uri, oldest)} deletes ${which} for good.${aboutFlags(uri)}`;
+  const original = source?.backups.find((it) => labelOf(it) === labelOf(oldest));
+  if (source === undefined || original === undefined) return advice;
+  return `${advice} They are copied again unless you also delete them in the first storage: ${deleteCommand(source.uri, original)}.${aboutFlags(source.uri)}`;
 }
+
+const labelOf = ({ origin, lineage }: Manifest): string => origin?.line?.id ?? lineage;
+
+const deleteCommand = (uri: string, { key, lineage }: Manifest): string =>
+  `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
+
+const aboutFlags = (uri: string): string =>
+  uri.startsWith("file:") ? "" : " Add the flags of that storage.";

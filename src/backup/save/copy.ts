@@ -89,7 +89,7 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     aboutGuessed(o, first, sources),
     !leftOut && aboutOtherSchedules(first, sources),
   ];
-  const outlook = await outlookAfter(o, sources, to);
+  const outlook = await outlookAfter(o, sources, from, to);
   const warning = warningField([leftOut?.message, outlook.warning]);
   return {
     outcome: "Succeeded",
@@ -129,10 +129,17 @@ async function copyOrExplain(
 }
 
 /** A restore from the second storage should give the newest of the backups that may be copied. */
-function outlookAfter(o: CopyOptions, sources: readonly Manifest[], to: Job): Promise<Outlook> {
+function outlookAfter(
+  o: CopyOptions,
+  sources: readonly Manifest[],
+  from: Job,
+  to: Job,
+): Promise<Outlook> {
   const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
   const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
-  return checkRestore(storeOf(o, to), to, (written) => {
+  const source = { uri: from.destination.uri, backups: sources.toSorted(newestFirst).reverse() };
+  return checkRestore(storeOf(o, to), to, (second) => {
+    const written = { ...second, source };
     const backup = newest && backupWithKey(written.graph, newest.key);
     const outlook = outlookOf(written, backup);
     if (backup === undefined && outlook.warning === undefined)
