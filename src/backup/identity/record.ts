@@ -179,10 +179,12 @@ function recordOf(graph: Graph, own: RunningCluster, relations: Relations): OwnL
     .flatMap((it) => [...it.ids, ...replacedIds(graph, it)])
     .filter((it) => !stored.includes(it));
   const replaces = unique([...replaced.map(({ id }) => id), ...remembered]).slice(0, replacedMax);
+  // A second storage keeps lines that this one has lost, so a lineage alone would give two clusters one name there.
+  const stem = own.identity?.id ?? lineOfLineage(`${labels.lineage} ${own.clusterID}`);
   return {
     ...labels,
     line: {
-      id: nextName(own.identity?.id ?? lineOfLineage(labels.lineage), taken),
+      id: nextName(stem, taken),
       since,
       ...(parent && { parent: parent.id }),
       ...(replaces.length > 0 && { replaces }),
