@@ -24,7 +24,12 @@ import { classify, namedParent, type RestoreFacts } from "./classify.ts";
 import { type AskedCluster, compare } from "./compare.ts";
 import { candidatesOf, continuedLine } from "./continued.ts";
 import { placesOf, suffixOf } from "./places.ts";
-import { guessedParent, parentWithoutId, succeededInstead } from "./presumed-parent.ts";
+import {
+  etcdInBetween,
+  guessedParent,
+  parentWithoutId,
+  succeededInstead,
+} from "./presumed-parent.ts";
 import { continuedRecord, newRecord, type OwnLine } from "./record.ts";
 import { hasItsId, type RunningCluster } from "./running.ts";
 
@@ -140,7 +145,10 @@ async function restoreFactsOf(
   lines: readonly Line[],
   asked: AskedCluster,
 ): Promise<RestoreFacts> {
-  const parent = namedParent(own, lines) ?? (await parentWithoutId(own, lines, asked));
+  const named = namedParent(own, lines);
+  const between = etcdInBetween(own, lines, named);
+  if (between !== undefined) return { parent: undefined, isHandedOver: false, guessed: between };
+  const parent = named ?? (await parentWithoutId(own, lines, asked));
   if (parent !== undefined) return { parent, isHandedOver: await hasTakenOver(own, parent, asked) };
   return { parent, isHandedOver: false, guessed: await guessedParent(own, lines, asked) };
 }

@@ -68,6 +68,26 @@ export async function guessedParent(
   return source && (lastAtItsPlace(own, lines) ?? source);
 }
 
+/**
+ * etcd keeps the ID in a snapshot of Quoin, and passes it on. So after a move to etcd and back, the members name
+ * the cluster from before both moves. Gives the line without an ID that has probably come between.
+ */
+export function etcdInBetween(
+  own: RunningCluster,
+  lines: readonly Line[],
+  named: Line | undefined,
+): Line | undefined {
+  const { identity, given } = own;
+  if (given !== undefined || identity?.parents === undefined) return undefined;
+  const { parentRevision = 0 } = identity;
+  if (named?.backups.some(({ revision }) => revision === parentRevision)) return undefined;
+  const mayBeBetween = (line: Line): boolean =>
+    line.ids.length === 0 &&
+    line.backups.some(({ revision }) => revision <= parentRevision) &&
+    (named === undefined || (named.since < line.since && !hasGoneOn(named, line)));
+  return [byLastUse(lines).at(-1), lastAtItsPlace(own, lines)].find((it) => it && mayBeBetween(it));
+}
+
 function wasRestored({ identity }: RunningCluster, { member }: AskedCluster): boolean {
   if (identity !== undefined && !identity.isLate) return identity.parentRevision !== undefined;
   // An entry adds one revision at most, and the first entries of a cluster add none.
