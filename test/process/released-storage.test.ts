@@ -1,13 +1,17 @@
-// Each release saves its own member, before and after a restore. That storage goes on through an upgrade.
+// Each release saves its own member, before and after a restore, and archives its log if it can.
+// Today's code restores that storage, and goes on with it.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { lacksHistory, type Program, quoin, released } from "../../rigs/members/member.ts";
-import { releaseBeforeIds, releases } from "../../rigs/releases.ts";
+import { seededRandom } from "../../rigs/random.ts";
+import { archiveRelease, releaseBeforeIds, releases } from "../../rigs/releases.ts";
 import type { JobReport } from "../../src/backup/index.ts";
+import { Archiver, startCluster } from "./archiver-rig.ts";
 import { tempDir } from "./backup-rig.ts";
 import { backupsOf, memberOf, reportOf } from "./command-line/rig.ts";
+import { newSeed, stateOf, withV2, work } from "./recover-rig.ts";
 import { Site } from "./undo/rig.ts";
 
 /** Command lines that every release understands, as its operator wrote them. */
@@ -79,5 +83,36 @@ for (const commit of releases) {
     await site.member.stop();
     await own.start();
     await assertLeft(...ofReplacedLines, await own.save("e", 1));
+  });
+}
+
+for (const commit of releases.slice(releases.indexOf(archiveRelease))) {
+  test(`the archive of ${commit} is restored to its end and to an earlier time`, {
+    skip: lacksHistory(),
+  }, async () => {
+    const random = seededRandom(1);
+    await using folder = await tempDir();
+    const release = released(folder.path, commit);
+    await using cluster = await startCluster(1, withV2, release);
+    await using archiver = new Archiver(cluster.flags, {}, release.command[1]);
+    // The base is stored now, so only the log has the writes below.
+    await archiver.complete();
+    await work(cluster, random);
+    const { completeTime } = await archiver.complete();
+    const earlier = await stateOf(cluster.members[0]!);
+    await work(cluster, random);
+    await archiver.complete();
+    const newest = await stateOf(cluster.members[0]!);
+    await archiver.stop("SIGTERM");
+
+    for (const [wanted, ...target] of [
+      [newest],
+      [earlier, `--target-time=${completeTime}`],
+    ] as const) {
+      const seed = await newSeed(cluster);
+      const { report, log } = await seed.restore("--cluster=ns/c", ...target);
+      assert.equal(report?.outcome, "Succeeded", log);
+      await seed.assertHas(wanted);
+    }
   });
 }
