@@ -27,5 +27,5 @@ process.env["NODE_COMPILE_CACHE"] ??= join(root, ".out", "compile-cache");
 const { walk, walkOf } = await import("./walk.ts");
 for (const seed of positionals.length > 0 ? positionals.map(Number) : freshSeeds()) {
   const plan = walkOf(seed);
-  console.log(`seed ${seed}, ${plan.source}:`, await walk(plan));
+  console.log(`seed ${seed}, ${plan.source}, ${plan.setting} flags:`, await walk(plan));
 }

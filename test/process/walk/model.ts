@@ -1,29 +1,10 @@
-// What docs/systemd.md promises under "Which cluster a backup is of". The model knows what really
-// happened to each data folder, and reads nothing of a manifest's origin.
+// What docs/systemd.md promises under "Which cluster a backup is of", if every save has the same flags and
+// all members run the same program. It knows the story, and reads nothing of a manifest's origin.
 
 import assert from "node:assert/strict";
-
-export const keptDays = 2;
-const graceDays = 7;
-
-/** A first start, on an empty or a restored folder. Copies of the folder share the object. */
-export interface Birth {
-  readonly source?: Backup;
-}
-
-export interface Folder {
-  readonly birth: Birth;
-  readonly values: Readonly<Record<string, string>>;
-  readonly lastBackup?: Backup;
-}
-
-export interface Backup {
-  readonly key: string;
-  readonly day: number;
-  readonly machine: string;
-  readonly values: Folder["values"];
-  readonly life: Life;
-}
+import type { JobReport } from "../../../src/backup/index.ts";
+import { keptDays } from "./flags.ts";
+import { type Backup, type Birth, graceDays } from "./story.ts";
 
 /** One cluster, with no restore or fork between its backups. */
 interface Life {
@@ -35,14 +16,15 @@ interface Life {
 }
 
 const lastOf = ({ backups }: Life): Backup => backups.at(-1)!;
-const rootOf = (birth: Birth): Birth => (birth.source ? rootOf(birth.source.life.birth) : birth);
+const rootOf = (birth: Birth): Birth => (birth.source ? rootOf(birth.source.birth) : birth);
 
 const newestOfDays = (backups: readonly Backup[]): Backup[] =>
   [...new Map(backups.map((it) => [it.day, it])).values()].slice(-keptDays);
 
 export class Model {
   /** Oldest first. */
-  stored: Backup[] = [];
+  #stored: Backup[] = [];
+  readonly #lifeOfBackup = new Map<Backup, Life>();
   readonly #hasFixedLabels: boolean;
   readonly #hasIds: boolean;
   /** The lives that clients may be using. False if the manual does not say whether a restore counts it. */
@@ -53,44 +35,85 @@ export class Model {
     this.#hasIds = setting.hasIds;
   }
 
-  get newest(): Backup {
-    return this.stored.at(-1)!;
+  /** Takes note of a save, and checks its report, what its retention has left, and a plain restore. */
+  check(backup: Backup, left: readonly Backup[], save: JobReport, restore: JobReport): void {
+    this.#add(backup);
+    const isQuiet = this.#warns === false;
+    this.#prune(left);
+    const isRefused = restore.reason === "AmbiguousSource";
+    this.#checkChoice(restore, isRefused);
+    assert.equal(/would now refuse/.test(save.warning ?? ""), isRefused, save.message);
+    if (isQuiet) assert.equal(save.warning, undefined);
+    const isEmptied = backup.birth.source === undefined && this.#warns;
+    if (isEmptied) assert.ok(save.warning, save.message);
+  }
+
+  /** The admin has deleted the backup. With it may go the evidence that another cluster has ended. */
+  forget(backup: Backup): void {
+    this.#stored = this.#stored.filter((it) => it !== backup);
+    for (const life of this.#lives) this.#candidates.set(life, this.#candidates.get(life) ?? false);
+  }
+
+  lastOfLife(backup: Backup): Backup {
+    return lastOf(this.#lifeOf(backup));
+  }
+
+  #lifeOf(backup: Backup): Life {
+    return this.#lifeOfBackup.get(backup)!;
+  }
+
+  get #newest(): Backup & { readonly life: Life } {
+    const backup = this.#stored.at(-1)!;
+    return { ...backup, life: this.#lifeOf(backup) };
   }
 
   get #lives(): Life[] {
-    return [...new Set(this.stored.map(({ life }) => life))];
+    return [...new Set(this.#stored.map((it) => this.#lifeOf(it)))];
   }
 
-  /** The last backups of the clusters that a restore must offer, and of those that it may. */
-  get choices(): { readonly sure: Backup[]; readonly possible: Backup[] } {
-    const possible = this.#lives.filter((it) => this.#candidates.has(it)).map(lastOf);
-    return { sure: possible.filter(({ life }) => this.#candidates.get(life)), possible };
+  #checkChoice({ message, manifest, warning }: JobReport, isRefused: boolean): void {
+    const possible = this.#lives.filter((it) => this.#candidates.has(it));
+    const sure = possible.filter((it) => this.#candidates.get(it));
+    const offered = isRefused
+      ? [...message.matchAll(/--key=(\S+)/g)].map((it) => it[1])
+      : [manifest?.key];
+    // A refusal names six at most.
+    for (const { key } of offered.length < 6 ? sure.map(lastOf) : [])
+      assert.ok(offered.includes(key), `${key} is passed over: ${message}`);
+    for (const key of offered)
+      assert.ok(
+        possible.some((it) => lastOf(it).key === key),
+        `${key} is no candidate: ${message}`,
+      );
+    if (isRefused) return;
+    assert.equal(manifest?.key, this.#newest.key);
+    if (this.#warns !== undefined) assert.equal(warning !== undefined, this.#warns, message);
   }
 
   /** Whether a restore of the newest backup has to warn. Undefined if either is right. */
-  get warns(): boolean | undefined {
-    const [{ life }, lives] = [this.newest, this.#lives];
+  get #warns(): boolean | undefined {
+    const { life } = this.#newest;
+    const lives = this.#lives;
     const others = lives.filter((it) => it !== life);
     if (others.every((it) => it === this.#replacedParentOf(life))) return false;
     return others.some((it) => !lives.some(({ replaced }) => replaced.has(it))) || undefined;
   }
 
-  save(folder: Folder, taken: Pick<Backup, "key" | "day" | "machine">): Backup {
-    const last = folder.lastBackup;
-    const goesOn = last !== undefined && last === lastOf(last.life) && this.stored.includes(last);
-    const life = goesOn ? last.life : this.#begin(folder, taken.machine);
-    const backup = { ...taken, values: folder.values, life };
+  #add(backup: Backup): void {
+    const last = backup.past.at(-1);
+    const goesOn = last && last === this.lastOfLife(last) && this.#stored.includes(last);
+    const life = goesOn ? this.#lifeOf(last) : this.#begin(backup);
+    this.#lifeOfBackup.set(backup, life);
     for (const { replaced } of this.#lives) replaced.delete(life);
     life.backups.push(backup);
-    this.stored.push(backup);
+    this.#stored.push(backup);
     this.#candidates.set(life, true);
-    return backup;
   }
 
-  #begin({ birth, lastBackup }: Folder, machine: string): Life {
+  #begin({ birth, past, machine }: Backup): Life {
     const life: Life = { birth, backups: [], replaced: new Set() };
     const here = this.#lives.filter((it) => lastOf(it).machine === machine);
-    if (lastBackup !== undefined) {
+    if (past.length > 0) {
       // Without such a life, this is a replaced machine whose backups have all expired.
       if (this.#lives.some((it) => it.birth === birth)) this.#fork(birth, here);
       return life;
@@ -114,7 +137,7 @@ export class Model {
   }
 
   #replacedParentOf({ birth, replaced, backups }: Life): Life | undefined {
-    const parent = birth.source?.life;
+    const parent = birth.source && this.#lifeOf(birth.source);
     if (!parent || !replaced.has(parent) || lastOf(parent).machine !== backups[0]?.machine)
       return undefined;
     // etcd does not tell from which of several clusters it was restored.
@@ -124,47 +147,52 @@ export class Model {
   }
 
   /** Checks what the retention of the newest backup's run has left, and forgets the rest. */
-  prune(left: ReadonlySet<string>): void {
-    const isLeft = ({ key }: Backup): boolean => left.has(key);
+  #prune(left: readonly Backup[]): void {
+    const isLeft = (backup: Backup): boolean => left.includes(backup);
     for (const it of this.#needed()) assert.ok(isLeft(it), `retention has deleted ${it.key}`);
     const surplus = this.#expired().filter(isLeft);
     // A default lineage keeps the one backup which shows that its ancestor went on.
     const surplusMax = this.#hasFixedLabels || this.#lives.length === 1 ? 0 : 1;
     assert.ok(surplus.length <= surplusMax, `retention has left ${surplus.map(({ key }) => key)}`);
-    this.stored = this.stored.filter(isLeft);
+    this.#stored = this.#stored.filter(isLeft);
   }
 
   #needed(): Backup[] {
-    const { life, day, machine } = this.newest;
-    const own = this.stored.filter((it) => it.life === life || life.replaced.has(it.life));
+    const { life, day, machine } = this.#newest;
+    const own = this.#stored.filter(
+      (it) => this.#lifeOf(it) === life || life.replaced.has(this.#lifeOf(it)),
+    );
     const isLastThere = (it: Backup): boolean =>
-      it === it.life.backups.findLast((other) => other.machine === it.machine);
+      it === this.#lifeOf(it).backups.findLast((other) => other.machine === it.machine);
     const forks = this.#lives.filter((it) => it !== life && it.birth === life.birth);
     // Keys begin with their time.
     const isBeforeFork = (it: Backup): boolean =>
       forks.some(({ backups }) => it.key < backups[0]!.key);
     return [
-      ...this.stored.filter((it) => !own.includes(it)),
+      ...this.#stored.filter((it) => !own.includes(it)),
       ...newestOfDays(own),
       ...own.filter(
         (it) => isLastThere(it) && day - Math.max(it.day, life.backups[0]!.day) < graceDays,
       ),
-      ...own.filter((it) => isBeforeFork(it) && it.life === life && it.machine !== machine),
+      ...own.filter(
+        (it) => isBeforeFork(it) && this.#lifeOf(it) === life && it.machine !== machine,
+      ),
     ];
   }
 
   #expired(): Backup[] {
-    const { life, machine } = this.newest;
+    const { life, machine } = this.#newest;
     const parent = this.#replacedParentOf(life);
     // A long pause may be a clock's jump, so only stored backups prove that the week is over.
-    const provenDays = this.stored.find((it) => it.life === life)!.day - life.backups[0]!.day;
-    const ruled = this.stored
+    const provenDays =
+      this.#stored.find((it) => this.#lifeOf(it) === life)!.day - life.backups[0]!.day;
+    const ruled = this.#stored
       .filter(
         (it) =>
-          it.life === life ||
-          (it.life === parent && (it !== lastOf(parent) || provenDays > graceDays)),
+          this.#lifeOf(it) === life ||
+          (this.#lifeOf(it) === parent && (it !== lastOf(parent) || provenDays > graceDays)),
       )
-      .filter((it) => it.machine === machine && it.machine === lastOf(it.life).machine);
+      .filter((it) => it.machine === machine && it.machine === this.lastOfLife(it).machine);
     return ruled.filter((it) => !newestOfDays(ruled).includes(it));
   }
 }
