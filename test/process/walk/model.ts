@@ -114,8 +114,10 @@ export class Model {
     const life: Life = { birth, backups: [], replaced: new Set() };
     const here = this.#lives.filter((it) => lastOf(it).machine === machine);
     if (past.length > 0) {
-      // Without such a life, this is a replaced machine whose backups have all expired.
-      if (this.#lives.some((it) => it.birth === birth)) this.#fork(birth, here);
+      const hasBirth = (it: Life): boolean => it.birth === birth;
+      // A replaced machine whose backups have all expired is still known to its successor.
+      const isRemembered = this.#lives.some(({ replaced }) => [...replaced].some(hasBirth));
+      if (this.#lives.some(hasBirth) || !isRemembered) this.#fork(birth, here);
       return life;
     }
     if (birth.source !== undefined || this.#hasFixedLabels) this.#candidates.clear();
