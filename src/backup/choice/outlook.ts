@@ -57,8 +57,8 @@ export function outlookOf(written: Written, newest: StoredState | undefined): Ou
   } catch (error) {
     if (error instanceof SeveralClusters) return problem(aboutRefusal(written, error, newest));
     if (!(error instanceof BackupError)) throw error;
-    if (newest !== undefined)
-      return problem(`A restore would now fail with this message: "${error.message}"`);
+    const result = `A restore would now fail with this message: "${error.message}"`;
+    if (newest !== undefined) return aboutUnverified(written, newest, result) ?? problem(result);
   }
   if (newest === undefined) return { verdict: "Newest" };
   if (chosen === undefined || !hasAllOf(written, chosen, newest))
@@ -110,16 +110,13 @@ function aboutOlder(
   chosen: StoredState | undefined,
   newest: StoredState,
 ): Outlook {
-  const { graph, uri } = written;
+  const { graph } = written;
   const result =
     chosen === undefined
       ? "A restore would now refuse, because it finds no verified backup."
       : `A restore would now leave out this cluster's newest state, and take another: ${choiceOf(chosen)}.`;
-  if (isBackup(newest) && !graph.verified.has(newest)) {
-    const command = `quoin backup verify ${shellWord(uri)} --key=${newest.key}`;
-    const advice = `The newest backup is not verified. Run \`${command}\`, or save with --verify=Checksum.`;
-    return { verdict: "Unverified", warning: `${result} ${advice}` };
-  }
+  const unverified = aboutUnverified(written, newest, result);
+  if (unverified !== undefined) return unverified;
   if (isBackup(newest) && newest.possiblyStale)
     return problem(`${result} Take another backup when the cluster has a quorum.`);
   const other = chosen && lineOf(graph, chosen);
@@ -129,6 +126,25 @@ function aboutOlder(
   return problem(
     `${result} If that cluster is gone, delete its backups. ${howToDelete(written, other, other.backups)}`,
   );
+}
+
+/** `result` says what a restore does now. A missing verification may hide a rival, so it is advised only if it helps. */
+function aboutUnverified(
+  written: Written,
+  newest: StoredState,
+  result: string,
+): Outlook | undefined {
+  const { graph, uri } = written;
+  if (!isBackup(newest) || graph.verified.has(newest)) return undefined;
+  const verified = new Set([...graph.verified, newest]);
+  const { warning } = outlookOf({ ...written, graph: { ...graph, verified } }, newest);
+  if (warning !== undefined)
+    return problem(
+      `The newest backup is not verified. If it were, there would be this warning: ${warning}`,
+    );
+  const command = `quoin backup verify ${shellWord(uri)} --key=${newest.key}`;
+  const advice = `The newest backup is not verified. Run \`${command}\`, or save with --verify=Checksum.`;
+  return { verdict: "Unverified", warning: `${result} ${advice}` };
 }
 
 /** The cluster also stores under another name, and a restore of this one will lack what it stores there. */

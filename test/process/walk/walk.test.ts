@@ -133,3 +133,18 @@ walks(
   },
   "restores that save follows",
 );
+
+walks(
+  "a save does not advise a verification that would end in a refusal",
+  {
+    ...byDefault,
+    source: "quoin",
+    flags: { nightly: { ...labelled, rest: `--verify=None ${daily}` } },
+    steps: [
+      { name: "clone", byHand: { ...labelled, rest: "" } },
+      { name: "write", heedsSave: true },
+    ],
+  },
+  "advice: delete backups",
+  "advice: verify backups",
+);
