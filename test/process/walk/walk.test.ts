@@ -148,3 +148,8 @@ walks(
   "advice: delete backups",
   "advice: verify backups",
 );
+
+walks(
+  "etcd gets its old token back after a move to Quoin that names an earlier ID",
+  walkOf(1014, 14),
+);
