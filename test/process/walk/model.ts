@@ -13,6 +13,7 @@ interface Life {
   readonly backups: Backup[];
   /** The lives whose backups its retention may delete. A life that saves again leaves all these sets. */
   readonly replaced: Set<Life>;
+  readonly passesForRestored?: boolean;
 }
 
 const lastOf = ({ backups }: Life): Backup => backups.at(-1)!;
@@ -44,7 +45,8 @@ export class Model {
     this.#checkChoice(restore, isRefused);
     assert.equal(/would now refuse/.test(save.warning ?? ""), isRefused, save.message);
     if (isQuiet) assert.equal(save.warning, undefined);
-    const isEmptied = backup.birth.source === undefined && this.#warns;
+    const isEmptied =
+      backup.birth.source === undefined && !this.#lifeOf(backup).passesForRestored && this.#warns;
     if (isEmptied) assert.ok(save.warning, save.message);
   }
 
@@ -102,12 +104,22 @@ export class Model {
   #add(backup: Backup): void {
     const last = backup.past.at(-1);
     const goesOn = last && last === this.lastOfLife(last) && this.#stored.includes(last);
-    const life = goesOn ? this.#lifeOf(last) : this.#begin(backup);
+    const life = goesOn ? this.#resume(this.#lifeOf(last), backup.machine) : this.#begin(backup);
     this.#lifeOfBackup.set(backup, life);
     for (const { replaced } of this.#lives) replaced.delete(life);
     life.backups.push(backup);
     this.#stored.push(backup);
     this.#candidates.set(life, true);
+  }
+
+  /** A folder of etcd that is put back in place of its successor looks like a restore with the old token. */
+  #resume(life: Life, machine: string): Life {
+    const isReplacedHere = this.#lives.some(
+      (it) => it.replaced.has(life) && lastOf(it).machine === machine,
+    );
+    if (this.#hasIds || this.#hasFixedLabels || !isReplacedHere) return life;
+    for (const it of this.#candidates.keys()) this.#candidates.set(it, false);
+    return { birth: life.birth, backups: [], replaced: new Set(), passesForRestored: true };
   }
 
   #begin({ birth, past, machine }: Backup): Life {
