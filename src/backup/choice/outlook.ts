@@ -5,43 +5,25 @@ import { type ArchivedHistory, dueMsOf } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import {
   brokenInvariant,
-  type Edge,
-  type Graph,
   isBackup,
-  isGuessed,
   isHistory,
-  type Line,
   lineOf,
   nameOf,
   namesakesOf,
-  parentElsewhere,
   restoresOf,
   revisionOf,
   type StoredState,
-  sourcesOf,
-  unprunedBy,
 } from "../graph/index.ts";
 import type { JobReport, Manifest } from "../types.ts";
+import { howToDelete, type Written } from "./advice.ts";
 import { choose, stateOf } from "./choose.ts";
+import { aboutOtherLines, type OtherLines } from "./other-lines.ts";
 import { aboutOtherNames } from "./other-names.ts";
 import { SeveralClusters } from "./resolved.ts";
-import { choiceOf, choiceOfLine } from "./sentences.ts";
+import { choiceOf } from "./sentences.ts";
 
-export interface Outlook {
+export interface Outlook extends OtherLines {
   readonly verdict: NonNullable<JobReport["outlook"]>;
-  readonly warning?: string;
-  /** No cause for concern. */
-  readonly remark?: string;
-}
-
-/** The storage as the writer has left it. */
-export interface Written {
-  readonly graph: Graph;
-  /** For the commands in the advice. */
-  readonly uri: string;
-  readonly nowMs: number;
-  /** Set by `copy`: the first storage, and the backups that it may copy from there, oldest first. */
-  readonly source?: { readonly uri: string; readonly backups: readonly Manifest[] };
 }
 
 const problem = (warning: string): Outlook => ({ verdict: "Other", warning });
@@ -64,6 +46,13 @@ export function outlookOf(written: Written, newest: StoredState | undefined): Ou
   if (chosen === undefined || !hasAllOf(written, chosen, newest))
     return aboutOlder(written, chosen, newest);
   return aboutNamesakes(written, newest) ?? { verdict: "Newest" };
+}
+
+/** A restore that takes the backup may still surprise its user, as after an emptied disk. So Newest can have a warning too. */
+export function outlookOfBackup(written: Written, backup: Manifest): Outlook {
+  const outlook = outlookOf(written, backup);
+  if (outlook.verdict !== "Newest") return outlook;
+  return { verdict: "Newest", ...aboutOtherLines(written, backup) };
 }
 
 /** What a restore with only the storage and the name takes. Throws its BackupError. */
@@ -160,79 +149,3 @@ function aboutNamesakes({ graph, nowMs }: Written, newest: StoredState): Outlook
       "Give save and archive the same --cluster.",
   );
 }
-
-/** Says what else the name holds, beside the line of a backup that a restore takes. */
-export function aboutOtherLines(written: Written, backup: Manifest): Partial<Outlook> {
-  const { graph } = written;
-  const own = lineOf(graph, backup);
-  const { remark } = aboutOtherName(graph, own);
-  if (graph.lines.length === 1 && remark !== undefined) return { remark };
-  const { remark: kept } = aboutUnpruned(written, backup);
-  if (kept === undefined) return {};
-  const hasEdge = (kind: Edge["kind"]): boolean => sourcesOf(graph, own, kind).length > 0;
-  const hasReplaced = own.record?.replaces !== undefined || hasEdge("replaced");
-  if (graph.lines.length === 1 || hasReplaced) return { remark: kept };
-  if (isGuessed(graph, own)) return { remark: `${afterGuess} ${kept}` };
-  if (own.record?.parent !== undefined || hasEdge("restored"))
-    return { remark: `${besideParent} ${kept}` };
-  return {
-    warning:
-      "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +
-      "A restore now takes this cluster's data. If that is a mistake, bring the earlier data back, and delete this cluster's backups. " +
-      kept,
-  };
-}
-
-/** Names the last line with backups that this backup's cluster will never prune. */
-function aboutUnpruned(written: Written, backup: Manifest): Pick<Outlook, "remark"> {
-  const { graph } = written;
-  const unpruned = unprunedBy(graph, backup);
-  const line = graph.lines.findLast(({ backups }) => backups.some((it) => unpruned.has(it)));
-  if (line === undefined) return {};
-  const backups = line.backups.filter((it) => unpruned.has(it));
-  const newest =
-    line === lineOf(graph, backup)
-      ? choiceOf(backups.at(-1) as Manifest)
-      : choiceOfLine(graph, line);
-  return {
-    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(written, line, backups)}`,
-  };
-}
-
-const besideParent =
-  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
-const afterGuess =
-  "This cluster was probably restored from the earlier one of this name, so a restore now takes its data. If the two are unrelated, give this one a name of its own, and delete its backups under this one.";
-
-/** Said with a line's first backup, when a forgotten `--cluster` is still easy to correct. */
-function aboutOtherName(graph: Graph, own: Line): Pick<Outlook, "remark"> {
-  if (own.backups.length > 1) return {};
-  const [namesake] = namesakesOf(graph, own);
-  if (namesake !== undefined)
-    return { remark: `This cluster also has backups here under --cluster=${nameOf(namesake)}.` };
-  const parent = parentElsewhere(graph, own);
-  if (parent === undefined) return {};
-  return {
-    remark: `This cluster was restored from ${nameOf(parent)}. A restore of that name refuses to choose until it stores again.`,
-  };
-}
-
-/** The command names the oldest of `backups`, so that a user who runs it without thought loses least. */
-function howToDelete({ uri, source }: Written, line: Line, backups: readonly Manifest[]): string {
-  const oldest = backups[0] as Manifest;
-  const label = oldest.origin?.line ? `the ID ${line.id}` : `the lineage ${oldest.lineage}`;
-  const which = backups.length === 1 ? "the only one" : `the oldest of ${backups.length}`;
-  // The writer may be the drill or the emptied cluster, so only the user knows whose backups can go.
-  const advice = `Only if you no longer need the backups with ${label}: ${deleteCommand(uri, oldest)} deletes ${which} for good.${aboutFlags(uri)}`;
-  const original = source?.backups.find((it) => labelOf(it) === labelOf(oldest));
-  if (source === undefined || original === undefined) return advice;
-  return `${advice} They are copied again unless you also delete them in the first storage: ${deleteCommand(source.uri, original)}.${aboutFlags(source.uri)}`;
-}
-
-const labelOf = ({ origin, lineage }: Manifest): string => origin?.line?.id ?? lineage;
-
-const deleteCommand = (uri: string, { key, lineage }: Manifest): string =>
-  `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
-
-const aboutFlags = (uri: string): string =>
-  uri.startsWith("file:") ? "" : " Add the flags of that storage.";

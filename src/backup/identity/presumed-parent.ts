@@ -107,8 +107,7 @@ export async function succeededInstead(
   const { member } = asked;
   const isKnown = own.identity !== undefined || isHeld(own, earlier);
   if (isKnown || own.given !== undefined || member.possiblyStale) return undefined;
-  const heirs = [...restoresOf(graph, earlier), ...guessedHeirs(graph, earlier)];
-  const later = heirs.filter((it) => !hasGoneOn(earlier, it));
+  const later = restoresOf(graph, earlier).filter((it) => !hasGoneOn(earlier, it));
   const here = lastAtItsPlace(own, later);
   const last = byLastUse(later).at(-1);
   if (here !== undefined || last === undefined) return here;
@@ -126,16 +125,6 @@ export async function succeededInstead(
   );
   return await lineWithHash([last], beyond.slice(-1), asked);
 }
-
-/** The lines for which `etcdInBetween` has guessed this parent. Their edge may come from the ID that they name. */
-const guessedHeirs = ({ lines }: Graph, parent: Line): Line[] =>
-  lines.filter(
-    ({ since, record, newest }) =>
-      since > parent.since &&
-      record?.parent === undefined &&
-      newest.origin?.identity?.parents !== undefined &&
-      parent.lineages.some((it) => it === newest.ancestors?.[0]),
-  );
 
 /** The line of the first of these backups whose hash the cluster has. */
 async function lineWithHash(

@@ -1,7 +1,8 @@
 /** Asks a storage the restore's question, after a command has written to it. */
 
 import type { ArchivePlace } from "../archive/index.ts";
-import type { Outlook, Written } from "../choice/outlook.ts";
+import type { Written } from "../choice/advice.ts";
+import type { Outlook } from "../choice/outlook.ts";
 import { BackupError } from "../errors.ts";
 import { graphOf } from "../graph/index.ts";
 import type { Job } from "../job.ts";

@@ -10,24 +10,21 @@ import {
   visibleDamage,
   type WholeBackup,
 } from "../catalog/catalog.ts";
-import { isSafetyBackup, newestFirst } from "../catalog/manifests.ts";
+import { newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
-import { aboutOtherLines, type Outlook, outlookOf } from "../choice/outlook.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
-import { backupWithKey, graphOf, select } from "../graph/index.ts";
+import { graphOf, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
-import { checkRestore } from "../look-up/outlook.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { CopyOptions } from "../options.ts";
-import { warningField } from "../report.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
-import { aboutGuessed, followedIn, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
+import { followedIn, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
+import { judgeCopy } from "./copy-verdict.ts";
 import { assertDistinct } from "./distinct.ts";
-import { aboutOtherSchedules, newerLeftOut } from "./left-out.ts";
 import { settle, takeBack } from "./publish.ts";
 
 /** Copies the newest first. A backup that cannot be copied does not hold up the others. */
@@ -39,7 +36,8 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   const selection = select(first, o);
   const found = followedIn(first, selection, o);
   if (found.length === 0) throw noneOf(o, backups, from);
-  const sources = found.filter((it) => mayBeCopied(it, o, nowMs)).map(({ manifest }) => manifest);
+  const allowed = found.filter((it) => mayBeCopied(it, o, nowMs));
+  const sources = allowed.map(({ manifest }) => manifest);
   const readCopies = () => readCatalog(to.destination, prefix).catch(orNewFolder);
   const before = await readCopies();
   await assertDistinct(found, before, from, to);
@@ -47,20 +45,9 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   await sweep(o, to);
   const copies = isChecked ? await readCopies() : before;
   const there = new Map(copies.map((it) => [it.key, it]));
-  const missing = found.filter(
-    (it) => sources.includes(it.manifest) && there.get(it.key)?.kind !== "manifest",
-  );
+  const missing = allowed.filter(({ key }) => there.get(key)?.kind !== "manifest");
   const schedules = schedulesOf(o, first, sources);
-  const prune = async (): Promise<boolean> => {
-    let hasDeleted = false;
-    let kept = 0;
-    for (const it of schedules) {
-      hasDeleted = (await retention(it, to)) || hasDeleted;
-      kept += to.pruned?.kept ?? 0;
-    }
-    if (to.pruned !== undefined) to.pruned = { ...to.pruned, kept };
-    return hasDeleted;
-  };
+  const prune = () => pruneAll(schedules, to);
   const problems = sources.flatMap(({ key }) => damageOf(there.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
   for (const manifest of worthCopying(schedules, copies, missing, nowMs).sort(newestFirst)) {
@@ -80,24 +67,21 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
     const message = `${summary}, ${problems.length} failed. ${problem.message}`;
     return { outcome: "Failed", reason: problem.code, message, ...figures() };
   }
-  const leftOut = newerLeftOut(first, selection, new Set(there.keys()));
-  if (leftOut?.hasStopped) {
-    const message = `${summary}. ${leftOut.message}`;
-    return { outcome: "Failed", reason: "InvalidConfig", message, ...figures() };
+  const run = { first, selection, sources, present: new Set(there.keys()) };
+  const { message, ...verdict } = await judgeCopy(o, run, from, to);
+  return { ...verdict, message: `${summary}. ${message}`.trim(), ...figures() };
+}
+
+/** Resolves to whether it has deleted anything. The Job's report counts all schedules together. */
+async function pruneAll(schedules: readonly CopyOptions[], to: Job): Promise<boolean> {
+  let hasDeleted = false;
+  let kept = 0;
+  for (const o of schedules) {
+    hasDeleted = (await retention(o, to)) || hasDeleted;
+    kept += to.pruned?.kept ?? 0;
   }
-  const remarks = [
-    aboutGuessed(o, first, sources),
-    !leftOut && aboutOtherSchedules(first, sources),
-  ];
-  const outlook = await outlookAfter(o, sources, from, to);
-  const warning = warningField([leftOut?.message, outlook.warning]);
-  return {
-    outcome: "Succeeded",
-    message: [`${summary}.`, warning.warning, outlook.remark, ...remarks].filter(Boolean).join(" "),
-    ...warning,
-    outlook: leftOut === undefined ? outlook.verdict : "Other",
-    ...figures(),
-  };
+  if (to.pruned !== undefined) to.pruned = { ...to.pruned, kept };
+  return hasDeleted;
 }
 
 /** `prune` makes room, and resolves to whether it has deleted anything. */
@@ -126,33 +110,6 @@ async function copyOrExplain(
       : "";
     return new BackupError((error as BackupError).code, `${messageOf(error)}${advice}`);
   }
-}
-
-/** A restore from the second storage should give the newest of the backups that may be copied. */
-function outlookAfter(
-  o: CopyOptions,
-  sources: readonly Manifest[],
-  from: Job,
-  to: Job,
-): Promise<Outlook> {
-  const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
-  const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
-  const source = { uri: from.destination.uri, backups: sources.toSorted(newestFirst).reverse() };
-  return checkRestore(storeOf(o, to), to, (second) => {
-    const written = { ...second, source };
-    const backup = newest && backupWithKey(written.graph, newest.key);
-    const outlook = outlookOf(written, backup);
-    if (backup === undefined && outlook.warning === undefined)
-      return {
-        verdict: "Unchecked",
-        remark: "No backup could be copied, so no restore was checked.",
-      };
-    const { warning, ...rest } =
-      backup && outlook.verdict === "Newest"
-        ? { ...outlook, ...aboutOtherLines(written, backup) }
-        : outlook;
-    return { ...rest, ...(warning && { warning: `This is about the second storage. ${warning}` }) };
-  });
 }
 
 /** Records for the copies what later checks found in their sources. Resolves to whether there was any. */

@@ -5,7 +5,7 @@ import { binarySize } from "../../lib/text/sizes.ts";
 import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
 import { isSafetyBackup } from "../catalog/manifests.ts";
 import { writeClaim } from "../catalog/records.ts";
-import { aboutOtherLines, type Outlook, outlookOf } from "../choice/outlook.ts";
+import { type Outlook, outlookOfBackup } from "../choice/outlook.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
@@ -83,11 +83,7 @@ async function outlookAfter(
       const remark = "The storage does not list this backup, so a restore could not be checked.";
       return { verdict: "Unchecked", remark };
     }
-    const outlook = outlookOf(written, backup);
-    // A restore that takes this backup may still surprise its user, as after an emptied disk.
-    return outlook.verdict === "Newest"
-      ? { ...outlook, ...aboutOtherLines(written, backup) }
-      : outlook;
+    return outlookOfBackup(written, backup);
   });
 }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { aboutOtherLines, type Outlook, outlookOf } from "../../../src/backup/choice/outlook.ts";
+import { type Outlook, outlookOfBackup } from "../../../src/backup/choice/outlook.ts";
 import { backupWithKey } from "../../../src/backup/graph/index.ts";
 import { checkRestore } from "../../../src/backup/look-up/outlook.ts";
 import type { Manifest } from "../../../src/backup/types.ts";
@@ -11,7 +11,7 @@ import { msOf, original, restored, TestBucket } from "./bucket.ts";
 const after = (bucket: TestBucket, { key }: Manifest): Promise<Outlook> =>
   checkRestore(bucket.placeOf(), bucket.job, (written) => {
     const backup = backupWithKey(written.graph, key) ?? assert.fail("it is not stored");
-    return { ...aboutOtherLines(written, backup), ...outlookOf(written, backup) };
+    return outlookOfBackup(written, backup);
   });
 
 test("a backup that a restore takes has no warning, and neither has a base of a longer log", async () => {

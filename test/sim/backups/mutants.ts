@@ -147,7 +147,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const graceMs = 7 * 86_400_000;",
     put: "const graceMs = 1;",
     diesOf: /keeps to its line.*the last backup/,
-    seed: "plain/recoveries/71",
+    seed: "plain/recoveries/71.1",
   },
   {
     name: "one-id-never-forks",

@@ -25,17 +25,16 @@ export function inferredWithin(lines: readonly Line[]): Edge[] {
 function likelyParents(line: Line, earlier: readonly Line[]): Line[] {
   const { record, newest, ids, lineages } = line;
   const isFork = earlier.some((it) => overlap(it.ids, ids));
-  const hasParentById = earlier.some((it) =>
-    overlap(it.ids, newest.origin?.identity?.parents ?? []),
-  );
-  if (record?.parent !== undefined || hasParentById || isFork || beganEmpty(newest)) return [];
+  if (record?.parent !== undefined || isFork || beganEmpty(newest)) return [];
   // An emptied cluster keeps its lineage, and with it the ancestors.
   const hasNewLineage = !earlier.some((it) => overlap(it.lineages, lineages));
   const [nearest] = newest.ancestors ?? [];
-  if (hasNewLineage && nearest !== undefined)
-    return earlier.filter((it) => it.lineages.includes(nearest));
-  // The members know that they were restored, but etcd's snapshot has told them no ID.
   const identity = newest.origin?.identity;
+  // A parent whose ID the line names has a recorded edge. But etcd passes an ID on, and may have come between.
+  const unnamed = earlier.filter((it) => !overlap(it.ids, identity?.parents ?? []));
+  if (hasNewLineage && nearest !== undefined)
+    return unnamed.filter((it) => it.lineages.includes(nearest));
+  // The members know that they were restored, but etcd's snapshot has told them no ID.
   const isFromEtcd = identity?.parentRevision !== undefined && identity.parents === undefined;
   return isFromEtcd ? earlier.filter((it) => it.ids.length === 0 && areOneFamily(it, line)) : [];
 }

@@ -1,0 +1,78 @@
+/** Tells a writer what else its name holds, beside the backup that a restore takes. Does no I/O. */
+
+import {
+  type Edge,
+  type Graph,
+  isGuessed,
+  type Line,
+  lineOf,
+  nameOf,
+  namesakesOf,
+  parentElsewhere,
+  sourcesOf,
+  unprunedBy,
+} from "../graph/index.ts";
+import type { Manifest } from "../types.ts";
+import { howToDelete, type Written } from "./advice.ts";
+import { choiceOf, choiceOfLine } from "./sentences.ts";
+
+export interface OtherLines {
+  readonly warning?: string;
+  /** No cause for concern. */
+  readonly remark?: string;
+}
+
+export function aboutOtherLines(written: Written, backup: Manifest): OtherLines {
+  const { graph } = written;
+  const own = lineOf(graph, backup);
+  const { remark } = aboutOtherName(graph, own);
+  if (graph.lines.length === 1 && remark !== undefined) return { remark };
+  const { remark: kept } = aboutUnpruned(written, backup);
+  if (kept === undefined) return {};
+  const hasEdge = (kind: Edge["kind"]): boolean => sourcesOf(graph, own, kind).length > 0;
+  const hasReplaced = own.record?.replaces !== undefined || hasEdge("replaced");
+  if (graph.lines.length === 1 || hasReplaced) return { remark: kept };
+  if (isGuessed(graph, own)) return { remark: `${afterGuess} ${kept}` };
+  if (own.record?.parent !== undefined || hasEdge("restored"))
+    return { remark: `${besideParent} ${kept}` };
+  return {
+    warning:
+      "This cluster lacks the data that was saved before, as after an emptied disk or a folder that was put back. " +
+      "A restore now takes this cluster's data. If that is a mistake, bring the earlier data back, and delete this cluster's backups. " +
+      kept,
+  };
+}
+
+/** Names the last line with backups that this backup's cluster will never prune. */
+function aboutUnpruned(written: Written, backup: Manifest): OtherLines {
+  const { graph } = written;
+  const unpruned = unprunedBy(graph, backup);
+  const line = graph.lines.findLast(({ backups }) => backups.some((it) => unpruned.has(it)));
+  if (line === undefined) return {};
+  const backups = line.backups.filter((it) => unpruned.has(it));
+  const newest =
+    line === lineOf(graph, backup)
+      ? choiceOf(backups.at(-1) as Manifest)
+      : choiceOfLine(graph, line);
+  return {
+    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(written, line, backups)}`,
+  };
+}
+
+const besideParent =
+  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
+const afterGuess =
+  "This cluster was probably restored from the earlier one of this name, so a restore now takes its data. If the two are unrelated, give this one a name of its own, and delete its backups under this one.";
+
+/** Said with a line's first backup, when a forgotten `--cluster` is still easy to correct. */
+function aboutOtherName(graph: Graph, own: Line): OtherLines {
+  if (own.backups.length > 1) return {};
+  const [namesake] = namesakesOf(graph, own);
+  if (namesake !== undefined)
+    return { remark: `This cluster also has backups here under --cluster=${nameOf(namesake)}.` };
+  const parent = parentElsewhere(graph, own);
+  if (parent === undefined) return {};
+  return {
+    remark: `This cluster was restored from ${nameOf(parent)}. A restore of that name refuses to choose until it stores again.`,
+  };
+}

@@ -1,0 +1,68 @@
+/** Ends a copy in which nothing has failed: does the second storage now restore the cluster's newest backup? */
+
+import { isSafetyBackup, newestFirst } from "../catalog/manifests.ts";
+import { type Outlook, outlookOf, outlookOfBackup } from "../choice/outlook.ts";
+import { backupWithKey, type Graph, type SelectedStates } from "../graph/index.ts";
+import type { Job } from "../job.ts";
+import { checkRestore } from "../look-up/outlook.ts";
+import { storeOf } from "../look-up/target.ts";
+import type { CopyOptions } from "../options.ts";
+import { warningField } from "../report.ts";
+import type { JobReport, Manifest } from "../types.ts";
+import { aboutGuessed } from "./copy-plan.ts";
+import { aboutOtherSchedules, newerLeftOut } from "./left-out.ts";
+
+interface CopyRun {
+  /** Of the first storage. */
+  readonly first: Graph;
+  readonly selection: SelectedStates;
+  /** The backups that may be copied. */
+  readonly sources: readonly Manifest[];
+  /** The keys that the second storage had before. */
+  readonly present: ReadonlySet<string>;
+}
+
+/** The message is empty if there is nothing to say. */
+export async function judgeCopy(
+  o: CopyOptions,
+  { first, selection, sources, present }: CopyRun,
+  from: Job,
+  to: Job,
+): Promise<Omit<JobReport, "seconds">> {
+  const leftOut = newerLeftOut(first, selection, present);
+  if (leftOut?.hasStopped)
+    return { outcome: "Failed", reason: "InvalidConfig", message: leftOut.message };
+  const { verdict, warning, remark } = await outlookOfSecond(o, sources, from, to);
+  const warnings = [leftOut?.message, warning && `This is about the second storage. ${warning}`];
+  const remarks = [
+    remark,
+    aboutGuessed(o, first, sources),
+    leftOut === undefined ? aboutOtherSchedules(first, sources) : undefined,
+  ];
+  return {
+    outcome: "Succeeded",
+    message: [...warnings, ...remarks].filter(Boolean).join(" "),
+    ...warningField(warnings),
+    outlook: leftOut === undefined ? verdict : "Other",
+  };
+}
+
+function outlookOfSecond(
+  o: CopyOptions,
+  sources: readonly Manifest[],
+  from: Job,
+  to: Job,
+): Promise<Outlook> {
+  const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
+  const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
+  const source = { uri: from.destination.uri, backups: sources.toSorted(newestFirst).reverse() };
+  return checkRestore(storeOf(o, to), to, (second) => {
+    const written = { ...second, source };
+    const backup = newest && backupWithKey(written.graph, newest.key);
+    if (backup !== undefined) return outlookOfBackup(written, backup);
+    const outlook = outlookOf(written, undefined);
+    if (outlook.warning !== undefined) return outlook;
+    const remark = "No backup could be copied, so no restore was checked.";
+    return { verdict: "Unchecked", remark };
+  });
+}
