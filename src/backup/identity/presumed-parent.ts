@@ -96,7 +96,7 @@ function wasRestored({ identity }: RunningCluster, { member }: AskedCluster): bo
 
 /**
  * A cluster without an ID that is restored with an old token passes for the earlier cluster with that token.
- * Gives the later line that it has really succeeded, if `earlier` was restored and has been silent since.
+ * Gives the later line that it has really succeeded, if `earlier` has been silent since a restored line began.
  */
 export async function succeededInstead(
   graph: Graph,
@@ -107,13 +107,20 @@ export async function succeededInstead(
   const { member } = asked;
   const isKnown = own.identity !== undefined || isHeld(own, earlier);
   if (isKnown || own.given !== undefined || member.possiblyStale) return undefined;
-  const later = restoresOf(graph, earlier).filter((it) => !hasGoneOn(earlier, it));
-  const here = lastAtItsPlace(own, later);
-  const last = byLastUse(later).at(-1);
-  if (here !== undefined || last === undefined) return here;
+  const silentSince = (line: Line): boolean =>
+    line.since > earlier.since && !hasGoneOn(earlier, line);
+  const heirs = restoresOf(graph, earlier).filter(silentSince);
+  const here = lastAtItsPlace(own, heirs);
+  if (here !== undefined) return here;
   const revision = earlier.backups.at(-1)?.revision ?? 0;
-  // Its own log is too short for all the revisions since the earlier cluster's last backup.
-  if (member.revision - revision > member.applied + 1) return last;
+  // Its own log is too short for all the revisions since that backup, so it was restored with a bump.
+  // The token may also be that of an old drill, which has no heir.
+  if (member.revision - revision > member.applied + 1) {
+    const restored = graph.lines.filter((it) => heirs.includes(it) || it.newest.ancestors);
+    return byLastUse(restored.filter(silentSince)).at(-1);
+  }
+  const last = byLastUse(heirs).at(-1);
+  if (last === undefined) return undefined;
   // A drill has the hash of its source too. Only the later line's own writes show which came from which.
   const [first] = last.backups;
   const forkedAt = Math.max(

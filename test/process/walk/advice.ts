@@ -102,11 +102,17 @@ async function deleteCluster(
   // Without an ID, a new --lineage is how an admin says that this is another cluster.
   const isRelabelled = ({ birth, flags }: Backup): boolean =>
     birth.isEtcd && flags.labels === "" && own.some((it) => it.flags.labels !== "");
+  // A folder that returns after the admin has deleted its line finds nothing to continue, and begins another.
+  const isForgotten =
+    storage === "copies" &&
+    labelOf(named) !== labelOf(newest) &&
+    !world.storedIn("backups", nameOf(named.flags)).some((it) => labelOf(it) === labelOf(named));
   for (const backup of doomed) {
     const passesForOther =
       !own.includes(backup) ||
       isShared(backup) ||
       isRelabelled(backup) ||
+      isForgotten ||
       backup.lookalikes.size > 0;
     assert.ok(passesForOther && backup !== newest, `the advice deletes its own ${backup.key}`);
     await jobs.delete(storage, backup, backup === named ? line : undefined);

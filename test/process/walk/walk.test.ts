@@ -153,3 +153,5 @@ walks(
   "etcd gets its old token back after a move to Quoin that names an earlier ID",
   walkOf(1014, 14),
 );
+
+walks("a move to etcd with the token and the address of an old drill", walkOf(1040, 12));
