@@ -1590,6 +1590,7 @@ spec:
                     digest: {type: string, description: "Stands for the newest backup and the settings that the Job had."}
                     endTime: {type: string, format: date-time}
                     message: {type: string}
+                    restoreProblem: {type: string, description: "Set if a plain restore from the second storage would refuse, or lack the newest backup."}
                     consecutiveFailures: {type: integer, format: int32}
                     lastSuccessfulTime: {type: string, format: date-time}
                 archive:
