@@ -1,7 +1,8 @@
 /** Builds the graph of a storage, and walks its edges (DESIGN.md). Does no I/O. */
 
 import { assert } from "../../lib/assert.ts";
-import { hasManifest, visibleDamage } from "../catalog/catalog.ts";
+import { noContents } from "../archive/index.ts";
+import { hasManifest, type StoredBackup, visibleDamage } from "../catalog/catalog.ts";
 import type { Manifest } from "../types.ts";
 import { continuations, edgesWithin, promotions, restoresAcross } from "./edges.ts";
 import { inferredAcross, inferredContinuations, inferredWithin } from "./inferred/edges.ts";
@@ -25,6 +26,10 @@ export function graphOf(own: Folder, relatives: readonly Folder[] = []): Graph {
     .filter((it) => it.manifest.verified !== undefined && visibleDamage(it) === undefined);
   return { own, relatives, lines, edges, verified: new Set(verified.map((it) => it.manifest)) };
 }
+
+/** For a command that reads no log. */
+export const graphOfBackups = (prefix: string, backups: readonly StoredBackup[]): Graph =>
+  graphOf({ prefix, contents: { ...noContents, backups } });
 
 const edgesAcross = (source: Folder, from: readonly Line[], to: readonly Line[]): Edge[] => [
   ...continuations(from, to),

@@ -1,7 +1,7 @@
 /** What holds for every graph that Quoin's own programs have written (DESIGN.md#invariants). Does no I/O. */
 
 import { sourcesOf } from "./graph.ts";
-import { unique } from "./states.ts";
+import { firmIdOf, unique } from "./states.ts";
 import type { Graph, Line } from "./types.ts";
 
 /** A sentence about the first invariant that the own name breaks. Undefined if all hold. */
@@ -10,16 +10,12 @@ export function brokenInvariant(graph: Graph): string | undefined {
     const broken = (how: string): string =>
       `The records of the backups with the ID ${line.id} contradict each other: ${how}. ` +
       `Retention deletes nothing in ${line.prefix} until you delete those backups.`;
-    const ids = firmIdsOf(line);
+    const ids = unique(line.states.map(firmIdOf));
     if (ids.length > 1) return broken(`they have the data of ${ids.join(" and ")}`);
     if (ancestorsOf(graph, line).has(line)) return broken("their cluster is its own ancestor");
   }
   return undefined;
 }
-
-/** A late ID was given to data that existed already, so it proves no difference. */
-const firmIdsOf = ({ states }: Line): string[] =>
-  unique(states.map(({ origin }) => (origin?.identity?.isLate ? undefined : origin?.identity?.id)));
 
 function ancestorsOf(graph: Graph, line: Line): ReadonlySet<Line> {
   const recorded = { ...graph, edges: graph.edges.filter((it) => !it.isInferred) };

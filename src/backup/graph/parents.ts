@@ -10,7 +10,7 @@
 
 import { clusterPrefix, shortHash } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
-import type { PromotionPoint } from "./types.ts";
+import type { Line, PromotionPoint } from "./types.ts";
 
 type Recorded = Pick<Manifest, "origin">;
 
@@ -19,6 +19,9 @@ export const lineageRef = (prefix: string, lineage: string): string =>
 
 export const lineageRefOf = ({ cluster, lineage }: Manifest): string =>
   lineageRef(clusterPrefix(cluster.namespace, cluster.name), lineage);
+
+export const lineageRefsOf = ({ prefix, lineages }: Line): string[] =>
+  lineages.map((it) => lineageRef(prefix, it));
 
 export const promotionRef = ({ history, revision }: PromotionPoint): string =>
   `promoted-${history}-${revision}`;

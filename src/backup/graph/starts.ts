@@ -1,7 +1,7 @@
 /** Finds where the data of one name may have come from another name. Does no I/O. */
 
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";
-import { lineageRef, parentsOf } from "./parents.ts";
+import { lineageRef, lineageRefsOf, parentsOf } from "./parents.ts";
 import { clusterIdOf, isBackup, unique } from "./states.ts";
 import type { Line, StoredState } from "./types.ts";
 
@@ -34,12 +34,12 @@ export const refsTo = ({ line, state }: Start): string[] =>
   ]);
 
 /** What a cluster that was made from any object of this line may have among its parents. */
-export const refsToLine = ({ prefix, histories, backups, lineages, ids }: Line): string[] =>
+export const refsToLine = (line: Line): string[] =>
   unique([
-    ...histories.map(({ id }) => id),
-    ...backups.flatMap(({ archive }) => archive?.histories ?? []),
-    ...lineages.map((it) => lineageRef(prefix, it)),
-    ...ids,
+    ...line.histories.map(({ id }) => id),
+    ...line.backups.flatMap(({ archive }) => archive?.histories ?? []),
+    ...lineageRefsOf(line),
+    ...line.ids,
   ]);
 
 /**

@@ -22,6 +22,10 @@ export const endMsOf = (state: StoredState): number =>
 export const revisionOf = (state: StoredState): number =>
   isBackup(state) ? state.revision : endOf(state).revision;
 
+/** Undefined for a late ID. That was given to data that existed already, so it proves no difference. */
+export const firmIdOf = ({ origin }: StoredState): string | undefined =>
+  origin?.identity?.isLate ? undefined : origin?.identity?.id;
+
 /** Whether the ID proves that the data was restored from nothing. */
 export const beganEmpty = ({ origin }: Pick<Manifest, "origin">): boolean =>
   origin?.identity !== undefined &&

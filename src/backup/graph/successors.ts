@@ -14,7 +14,7 @@ import { lineOf, namesakesOf } from "./graph.ts";
 import { growthOf, isSameLog } from "./logs.ts";
 import { parentsOf, promotionsIn } from "./parents.ts";
 import { refsTo } from "./starts.ts";
-import { beginMsOf, endMsOf, isBackup, overlap, revisionOf } from "./states.ts";
+import { beginMsOf, endMsOf, firmIdOf, isBackup, overlap, revisionOf } from "./states.ts";
 import type { Edge, Folder, Graph, Line, PromotionPoint, StoredState } from "./types.ts";
 
 /** A name that has a cluster which was made from the own name's data. */
@@ -71,7 +71,7 @@ function isRestoreFrom(graph: Graph, newest: StoredState, edge: Edge): boolean {
   if (namesakesOf(graph, lineOf(graph, newest)).includes(to)) return false;
   if (edge.isInferred && !start.ancestors?.includes(newest.lineage)) return false;
   // After a fail-back, the newest state itself comes from that child. A later cluster may reuse its lineage.
-  const id = start.origin?.identity?.isLate ? undefined : start.origin?.identity?.id;
+  const id = firmIdOf(start);
   const refs = id !== undefined && isBackup(start) ? [id] : refsTo({ line: to, state: start });
   return !overlap(refs, parentsOf(newest));
 }

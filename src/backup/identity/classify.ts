@@ -1,6 +1,6 @@
 /** Says why a running cluster continues no stored line (DESIGN.md). Does no I/O. */
 
-import { type Line, lineageRef, overlap } from "../graph/index.ts";
+import { type Line, lineageRefsOf, overlap } from "../graph/index.ts";
 import { hasItsId, isHeld, numberOf, type RunningCluster } from "./running.ts";
 
 export type Beginning =
@@ -68,9 +68,6 @@ export function namedParent(own: RunningCluster, lines: readonly Line[]): Line |
   // A snapshot without an ID tells etcdutl only its revision.
   return parents.length === 0 && parentRevision > 1 ? lines.findLast(isSource) : undefined;
 }
-
-const lineageRefsOf = ({ prefix, lineages }: Line): string[] =>
-  lineages.map((it) => lineageRef(prefix, it));
 
 /** The last line with the lineage of a backup that the members remember. */
 export const parentByLineage = (

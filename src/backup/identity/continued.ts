@@ -1,6 +1,6 @@
 /** Finds the stored line that a running cluster continues (DESIGN.md). */
 
-import { clusterIdOf, type Line, lineageRef } from "../graph/index.ts";
+import { clusterIdOf, type Line, lineageRefsOf } from "../graph/index.ts";
 import type { Evidence } from "./hashes.ts";
 import { hasItsId, hasItsLabel, isAtItsPlace, isHeld, type RunningCluster } from "./running.ts";
 
@@ -53,7 +53,7 @@ export async function continuedLine(
 }
 
 /** Whether the members were restored from a backup of this line, since it stored last. */
-const hasLeft = ({ prefix, past }: RunningCluster, { lineages, newest }: Line): boolean =>
-  lineages
-    .map((it) => lineageRef(prefix, it))
-    .some((ref) => past.includes(ref) && newest.origin?.parents?.includes(ref) === false);
+const hasLeft = ({ past }: RunningCluster, line: Line): boolean =>
+  lineageRefsOf(line).some(
+    (ref) => past.includes(ref) && line.newest.origin?.parents?.includes(ref) === false,
+  );

@@ -1,10 +1,9 @@
 /** Finds the object that a restore reads, and checks what can be known before it is read. */
 
-import { noContents } from "../archive/index.ts";
 import { hiddenIfAllowed, readBackup, readCatalog } from "../catalog/catalog.ts";
 import { choose } from "../choice/choose.ts";
 import { artifactMissing, BackupError } from "../errors.ts";
-import { graphOf } from "../graph/index.ts";
+import { graphOfBackups } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { chosenBackup, type KnownBackups, nothingStored } from "../look-up/newest-backup.ts";
 import { storeOf } from "../look-up/target.ts";
@@ -59,7 +58,7 @@ async function newest(choice: BackupChoice, job: Job, known?: KnownBackups): Pro
 async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackups> {
   const { prefix } = storeOf(choice, job);
   const backups = await readCatalog(job.destination, prefix);
-  const graph = graphOf({ prefix, contents: { ...noContents, backups } });
+  const graph = graphOfBackups(prefix, backups);
   const chosen = choose(graph, {}, choice);
   for (const problem of chosen.warnings)
     job.logger.warn("this may not be the wanted backup", { problem });

@@ -1,6 +1,5 @@
 /** Decides which backups `copy` brings to the second storage. Does no I/O. */
 
-import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
   isVerifying,
@@ -13,7 +12,7 @@ import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
 import {
   familyOf,
   type Graph,
-  graphOf,
+  graphOfBackups,
   heirsOf,
   lineOf,
   type SelectedStates,
@@ -96,7 +95,7 @@ export function worthCopying(
   const dropped = new Set(
     schedules.flatMap((o) => {
       const scope = scopeOf(o, o.schedule);
-      const graph = graphOf({ prefix: scope.prefix, contents: { ...noContents, backups } });
+      const graph = graphOfBackups(scope.prefix, backups);
       return retain(intactOf(survey(graph, scope, nowMs).ours), o.retention ?? {}, nowMs).dropped;
     }),
   );

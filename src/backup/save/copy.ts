@@ -1,7 +1,6 @@
 /** `quoin backup copy`: brings a second storage up to date with a schedule's backups. */
 
 import { messageOf } from "../../lib/caught.ts";
-import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
   readBackup,
@@ -13,7 +12,7 @@ import {
 import { newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeClaim } from "../catalog/records.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
-import { graphOf, select } from "../graph/index.ts";
+import { graphOfBackups, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { storeOf } from "../look-up/target.ts";
@@ -32,7 +31,7 @@ export async function copy(o: CopyOptions, from: Job, to: Job): Promise<JobRepor
   const nowMs = from.nowMs();
   const { prefix } = storeOf(o, from);
   const backups = await readCatalog(from.destination, prefix);
-  const first = graphOf({ prefix, contents: { ...noContents, backups } });
+  const first = graphOfBackups(prefix, backups);
   const selection = select(first, o);
   const found = followedIn(first, selection, o);
   if (found.length === 0) throw noneOf(o, backups, from);

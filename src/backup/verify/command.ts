@@ -1,6 +1,5 @@
 /** `quoin backup verify`, for one backup or for all of a cluster. */
 
-import { noContents } from "../archive/index.ts";
 import {
   hasManifest,
   isVerifying,
@@ -11,7 +10,7 @@ import {
   type WholeBackup,
 } from "../catalog/catalog.ts";
 import { artifactMissing, BackupError, isDamage, isOf } from "../errors.ts";
-import { graphOf, select } from "../graph/index.ts";
+import { graphOfBackups, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { clusterPrefix, timeOfStamp } from "../object-keys.ts";
@@ -52,7 +51,7 @@ export async function verifyAll(choice: BackupChoice, job: Job, trial: Trial): P
   const { destination, steps } = job;
   const prefix = clusterPrefix(choice.cluster.namespace, choice.cluster.name);
   const all = await readCatalog(destination, prefix);
-  const graph = graphOf({ prefix, contents: { ...noContents, backups: all } });
+  const graph = graphOfBackups(prefix, all);
   const { states } = select(graph, { schedule: choice.schedule });
   const backups = all
     .filter(hasManifest)
