@@ -17,17 +17,19 @@ import type {
   ObservedVolume,
   OldMember,
 } from "../observe/types.ts";
+import { pairIntent } from "./intent/pair.ts";
+import { stepsIntent } from "./intent/steps.ts";
+import type { Intent } from "./intent/types.ts";
 import { volumeLoss } from "./loss.ts";
 import { restartsForSize } from "./sizes/restarts.ts";
-import { withPairSteps } from "./switchover/pair-steps.ts";
 import type { Plan, PlanContext, PlanReason, Step, Stop, VolumeChange } from "./types.ts";
 
 export interface Facts {
   readonly observed: Observed;
   readonly context: PlanContext;
   readonly cluster: EtcdCluster;
-  /** `cluster` before the translation of spec.pair. */
-  readonly stored: EtcdCluster;
+  /** Stages read this in place of spec.pair, spec.handover, and the restore and import of spec.bootstrap. */
+  readonly intent: Intent;
   readonly status: EtcdClusterStatus;
   readonly members: readonly ObservedMember[];
   readonly voters: readonly ObservedMember[];
@@ -50,9 +52,9 @@ export interface Facts {
   readonly digest: string;
 }
 
-export function gatherFacts(seen: Observed, context: PlanContext): Facts {
-  const observed = withPairSteps(seen);
+export function gatherFacts(observed: Observed, context: PlanContext): Facts {
   const { cluster } = observed;
+  const steps = stepsIntent(observed);
   const members = withRequestedRestarts(observed, context.now);
   const peers = observed.live?.peers ?? [];
   const voters = members.filter((m) => m.peer !== undefined && !m.peer.learner);
@@ -64,7 +66,7 @@ export function gatherFacts(seen: Observed, context: PlanContext): Facts {
     observed,
     context,
     cluster,
-    stored: seen.cluster,
+    intent: cluster.spec.pair ? pairIntent(observed, cluster.spec.pair, steps) : steps,
     status: cluster.status ?? {},
     members,
     voters,

@@ -12,8 +12,7 @@ import type { LatchSet, Plan } from "../types.ts";
 
 export const reason = "Importing";
 
-export const askedImport = (f: Facts): BootstrapImport | undefined =>
-  f.cluster.spec.bootstrap?.import;
+export const askedImport = (f: Facts): BootstrapImport | undefined => f.intent.import;
 
 export const blocked = (message: string, requeueMs = 3_000): Plan =>
   stopPlan("ImportBlocked", message, requeueMs);

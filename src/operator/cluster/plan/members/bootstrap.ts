@@ -161,22 +161,20 @@ function latchNew(f: Facts): Plan {
       },
     },
     "Bootstrapping",
-    f.cluster.spec.bootstrap?.import
-      ? "preparing the import"
-      : `the cluster will be formed by ${member}`,
+    f.intent.import ? "preparing the import" : `the cluster will be formed by ${member}`,
   );
 }
 
 /** Whether the first data comes from etcd, or from a file that is not named as a backup of this operator. */
-function isImport({ cluster }: Facts): boolean {
-  if (cluster.spec.bootstrap?.import !== undefined) return true;
-  const key = cluster.spec.bootstrap?.restore?.source.location?.key;
+function isImport({ intent }: Facts): boolean {
+  if (intent.import !== undefined) return true;
+  const key = intent.restore?.source.location?.key;
   return key !== undefined && parseArtifactKey(key.split("/").slice(-3).join("/")) === undefined;
 }
 
 /** Old members would not trust a new CA, so a cluster that joins them gets no TLS by default. */
-function wanted({ cluster, context: { defaultTls = "Disabled" } }: Facts): LatchedTls {
-  const asked = cluster.spec.bootstrap?.import;
+function wanted({ cluster, intent, context: { defaultTls = "Disabled" } }: Facts): LatchedTls {
+  const asked = intent.import;
   return wantedTls(cluster, asked && asked.mode !== "Snapshot" ? "Disabled" : defaultTls);
 }
 
@@ -260,9 +258,9 @@ function foundVolumes(f: Facts): Plan {
     "",
     "they belong to more than one cluster; ",
   ];
-  const { restore, import: imported } = f.cluster.spec.bootstrap ?? {};
+  const { restore, import: imported } = f.intent;
   const alone = restore ? "restore the backup" : imported ? "import anew" : "start empty";
-  const fresh = f.cluster.spec.pair ? "take the pair's data from the storage" : alone;
+  const fresh = f.intent.kind === "Pair" ? "take the pair's data from the storage" : alone;
   const adopt = tokens.size === 0 ? "" : "Adopt (run the cluster they hold) or ";
   return stopPlan(
     "VolumesFound",
@@ -444,7 +442,7 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   const isResuming = f.observed.standby !== undefined && hasReason(report, "Interrupted");
   if (report?.outcome === "Failed" && !isResuming) {
     const { reason: code = "Failed" } = report;
-    const history = f.cluster.spec.bootstrap?.restore?.source.history;
+    const history = f.intent.restore?.source.history;
     const advice = failureAdvice(report, f.observed.standby !== undefined && history !== undefined);
     const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(f, report, source, retry)}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);

@@ -64,12 +64,12 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   }
   const seed = f.members.find((m) => m.name === f.status.seed);
   if (seed?.volume?.joinOrder !== undefined) return undefined;
-  // The translation of spec.pair drops fields on purpose, and its definition has all of them.
-  const dropped = f.cluster.spec.pair ? undefined : droppedSetting(f.cluster);
+  // A definition that keeps spec.pair has all of those fields.
+  const dropped = f.intent.kind === "Pair" ? undefined : droppedSetting(f.cluster);
   if (dropped !== undefined) return stopPlan("DefinitionOutdated", dropped, 5_000);
   const misuse = standbyMisuse(f);
   if (misuse !== undefined) return misuse;
-  const restore = f.cluster.spec.bootstrap?.restore;
+  const restore = f.intent.restore;
   const latched = t?.request ?? f.status.startedEmpty;
   if (latched === (restore && bootstrapRequest(restore))) return removeLookUp(f);
   if (f.status.startedEmpty !== undefined) {
@@ -86,7 +86,7 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   }
   const kept = t && keepSource(f, t, restore);
   if (kept !== undefined) return kept;
-  const found = f.observed.bootstrapSource;
+  const found = f.intent.source;
   if (found === undefined) return waitPlan("Restoring", "looking for the backup");
   if (found.kind === "found") return latchSource(f, restore, found.source);
   if (found.kind === "follow") return latchSource(f, restore, found);
@@ -173,7 +173,9 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
 /** Runs `job` again and again, and reports why it has found no backup. */
 export function awaitLookUp(f: Facts, job: Job, { kind, message, next }: NoBackup): Plan {
   if (kind !== "running" && next === undefined)
-    return f.cluster.spec.pair ? stopPlan("RestoreSourceMissing", message) : sourceMissing(message);
+    return f.intent.kind === "Pair"
+      ? stopPlan("RestoreSourceMissing", message)
+      : sourceMissing(message);
   const work =
     next === "create"
       ? stepPlan({ kind: "create", object: job }, "Restoring", message)

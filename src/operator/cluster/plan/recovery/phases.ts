@@ -21,6 +21,11 @@ import type { LatchSet, Plan, PlanReason } from "../types.ts";
 /** Whether the transition is still running. A finished one blocks nothing. */
 export const isUnderWay = (t: Transition): boolean => !isFinal(t.phase);
 
+/** The transition of a standby, until its seed has the data. */
+export function following({ status: { transition: t } }: Facts): Transition | undefined {
+  return t?.restore?.standby !== undefined && t.phase === "Restoring" ? t : undefined;
+}
+
 /**
  * Latches a new transition. Token and seed are new, except for a bootstrap restore, which passes
  * the cluster's own.

@@ -18,12 +18,12 @@ import { warnedShare } from "../quota.ts";
 import { leastRequestMiB } from "../sizes/room.ts";
 import { volumeSize } from "../storage.ts";
 import type { Plan } from "../types.ts";
-import { following, promotion, takeOverId } from "./standby-spec.ts";
+import { following } from "./phases.ts";
 
 /** Nothing here may delay a promotion, or a takeover that has been won. */
 const isWaiting = (f: Facts): boolean =>
   following(f) !== undefined &&
-  promotion(f) === undefined &&
+  f.intent.promote === undefined &&
   f.observed.standby?.report?.state !== "Promoting";
 
 /** Undefined if the standby's own pod shows the room, or if none has to be shown. */
@@ -34,7 +34,7 @@ function wantedJob(f: Facts): Job | undefined {
   const requestsTooLittle =
     leastRequestMiB(f.observed) > (followingMemoryMiB(f.cluster) ?? Infinity);
   if (!differsFromMember(f.cluster) && !requestsTooLittle) return undefined;
-  const order = { member, claim: volume.name, takeOver: takeOverId(f) };
+  const order = { member, claim: volume.name, takeOver: f.intent.takeOver };
   return buildRoomJob(f.cluster, order, f.context.defaultImage);
 }
 
@@ -74,7 +74,7 @@ export function showRoom(f: Facts): Plan | undefined {
  */
 function needsQuota(f: Facts): boolean {
   const { pod, usedBytes } = f.observed.standby ?? {};
-  const isAsked = takeOverId(f) !== undefined;
+  const isAsked = f.intent.takeOver !== undefined;
   if (usedBytes === undefined) return isAsked && pod?.promote === undefined;
   const isNear = usedBytes >= warnedShare * quotaBytes(f.cluster);
   return isNear && (isAsked || f.cluster.spec.storage.maxSize === undefined);

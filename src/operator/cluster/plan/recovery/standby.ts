@@ -8,21 +8,21 @@ import { type ClusterStandby, howToConsent, releaseWith, sideOf } from "../../..
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
+import { following } from "./phases.ts";
 import { hasShownRoom, showRoom, standbyRoomProblem } from "./standby-room.ts";
-import { following, promotion, takeOverId } from "./standby-spec.ts";
 
 /** A pod that follows logs its status far more often. */
 const silenceMsMax = 300_000;
 
 /** Only `promote` starts the members, and only if it is set while this cluster is a standby. */
 export function standbyMisuse(f: Facts): Plan | undefined {
-  const isAsked = f.cluster.spec.bootstrap?.restore?.standby !== undefined;
+  const isAsked = f.intent.restore?.standby !== undefined;
   if (following(f) !== undefined && !isAsked) {
     const message =
       "put spec.bootstrap.restore.standby back: the spec has lost it, and this cluster is a standby. To start its members, set standby.promote. To give it up, delete the EtcdCluster";
     return stopPlan("InvalidSpec", message);
   }
-  if (following(f) !== undefined || promotion(f) === undefined) return undefined;
+  if (following(f) !== undefined || f.intent.promote === undefined) return undefined;
   const message =
     "remove spec.bootstrap.restore.standby.promote, and set it once this cluster follows its source. If the cluster was promoted before and has been created again, that source lacks its later writes: remove standby, and name the cluster's own backups as the source";
   return stopPlan("InvalidSpec", message);
@@ -30,9 +30,9 @@ export function standbyMisuse(f: Facts): Plan | undefined {
 
 /** An earlier cluster's members would serve beside the source. `volumes` has the names of those that were found. */
 export function standbyAdoption(f: Facts, volumes: string): Plan | undefined {
-  const isAsked = f.cluster.spec.bootstrap?.restore?.standby !== undefined;
+  const isAsked = f.intent.restore?.standby !== undefined;
   const mayServe = f.observed.foreignVolumes.some((it) => it.mayServe);
-  if (!isAsked || promotion(f) !== undefined || !mayServe) return undefined;
+  if (!isAsked || f.intent.promote !== undefined || !mayServe) return undefined;
   const message = `set spec.bootstrap.existingVolumes to Discard (follow the source, keep the volumes aside), or to Adopt and remove spec.bootstrap.restore.standby (run the cluster they hold): a standby starts no member, and volumes of this name exist: ${volumes}`;
   return stopPlan("VolumesFound", message);
 }
@@ -46,18 +46,18 @@ export const tellStandby = (f: Facts): Plan | undefined => annotatePod(f) ?? sho
 function annotatePod(f: Facts): Plan | undefined {
   const { pod } = f.observed.standby ?? {};
   const { namespace, name } = f.cluster.metadata;
-  const id = takeOverId(f);
+  const id = f.intent.takeOver;
   const takeOver = id && takeOverText(id, `${namespace}/${name}`);
   const mayTakeOver = pod?.promote === takeOver || hasShownRoom(f);
-  const promote = promotion(f) ?? (mayTakeOver ? takeOver : undefined);
+  const promote = f.intent.promote ?? (mayTakeOver ? takeOver : undefined);
   if (pod === undefined || pod.promote === promote) return undefined;
   const annotations = { [annotationPromote]: promote ?? null };
   const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
-  if (promote !== promotion(f))
+  if (promote !== f.intent.promote)
     return stepPlan(
       step,
       "Standby",
-      `asking pod ${pod.name} to wait for ${f.cluster.spec.pair ? "a handover" : `handover ${id}`}`,
+      `asking pod ${pod.name} to wait for ${f.intent.kind === "Pair" ? "a handover" : `handover ${id}`}`,
     );
   return promote === undefined
     ? stepPlan(step, "Standby", `withdrawing the promotion from pod ${pod.name}`)
@@ -86,7 +86,7 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
   if (status === undefined) return undefined;
   const wait = waitIn(f, status, job);
   if (status.problem === undefined) return wait;
-  if (status.successor === sideOf(f.cluster) && f.cluster.spec.pair === undefined) {
+  if (status.successor === sideOf(f.cluster) && f.intent.kind === "Steps") {
     const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(f)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
     return { ...wait, problem: { reason: "StandbyFailing", message } };
   }
@@ -108,25 +108,27 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
   }
   if (state === "Failing")
     return waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
-  if (state === "AwaitingConsent" && promotion(f) === "IfSourceStopped") {
+  if (state === "AwaitingConsent" && f.intent.promote === "IfSourceStopped") {
     return { ...waitPlan("AwaitingConsent", consentMessage(f), 2_000), isScheduled: true };
   }
-  if (state === "Promoting" || promotion(f) !== undefined) {
+  if (state === "Promoting" || f.intent.promote !== undefined) {
     return waitPlan("Promoting", `Job ${job} replays the rest of the archived log${at}`, 1_000);
   }
-  const id = takeOverId(f);
+  const id = f.intent.takeOver;
   if (id !== undefined) {
     const isReady = state === "AwaitingHandover";
     const work = hasShownRoom(f) && !standbyRoomProblem(f) ? "catches up" : "waits for room";
-    const how = f.cluster.spec.pair
-      ? `once that side names ${sideOf(f.cluster)} as the primary. If that side is lost, ${howToConsent("promote", f.cluster)}`
-      : `by handover ${id}`;
+    const how =
+      f.intent.kind === "Pair"
+        ? `once that side names ${sideOf(f.cluster)} as the primary. If that side is lost, ${howToConsent("promote", f.cluster)}`
+        : `by handover ${id}`;
     const message = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} ${how}`;
     return { reason: isReady ? state : "Standby", message, busy: false, requeueMs: 2_000 };
   }
-  const used = f.cluster.spec.bootstrap?.restore?.standby?.takeOver
-    ? ". The ID in standby.takeOver has been used, and has no effect"
-    : "";
+  const used =
+    f.intent.kind === "Steps" && f.intent.hasUsedTakeOver
+      ? ". The ID in standby.takeOver has been used, and has no effect"
+      : "";
   const asleep = f.cluster.spec.hibernation?.enabled
     ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
     : "";
@@ -140,8 +142,6 @@ const command = ({ cluster: { metadata } }: Facts): string =>
   `kubectl quoin -n ${metadata.namespace} promote ${metadata.name}`;
 
 function consentMessage(f: Facts): string {
-  const [force, field] = f.cluster.spec.pair
-    ? [howToConsent("force", f.cluster), "spec.pair.consent"]
-    : ["set standby.promote to Force", "standby.promote"];
-  return `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, ${force}, or run ${command(f)} --force. To stay a standby, remove ${field}`;
+  const { toForce, promoteField } = f.intent.advice;
+  return `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, ${toForce}, or run ${command(f)} --force. To stay a standby, remove ${promoteField}`;
 }

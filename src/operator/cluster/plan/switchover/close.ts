@@ -1,11 +1,10 @@
 /**
- * Plans spec.handover: follows the members' record, and runs the Job that closes or reopens them. See
+ * Plans a handover: follows the members' record, and runs the Job that closes or reopens them. See
  * src/operator/cluster/DESIGN.md#handovers.
  */
 
 import {
   type ClusterHandover,
-  consentsTo,
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
@@ -106,7 +105,7 @@ function followJob(f: Facts): Plan | undefined {
       : "voided before it closed the cluster";
     return enter(f, { ...h, phase: "Reopened", bumped, ...(bumped && { revision }) }, why);
   }
-  if (h.phase === "Closed" && f.cluster.spec.pair && hasReason(report, "HandoverUsed"))
+  if (h.phase === "Closed" && f.intent.kind === "Pair" && hasReason(report, "HandoverUsed"))
     return enter(f, { ...h, phase: "Reopening", ifVoided: true }, "nobody can take it any more");
   if (h.phase !== "Preparing") return undefined;
   if (record !== undefined) {
@@ -124,23 +123,23 @@ function followJob(f: Facts): Plan | undefined {
 }
 
 /** The spec no longer asks for a handover that has not closed the cluster. */
-export const isWithdrawn = ({ cluster, status }: Facts): boolean =>
-  isHandingOver(cluster) && !isClosed(cluster) && cluster.spec.handover?.id !== status.handover?.id;
+export const isWithdrawn = ({ cluster, intent, status }: Facts): boolean =>
+  isHandingOver(cluster) && !isClosed(cluster) && intent.handover?.id !== status.handover?.id;
 
-/** spec.handover, unless its ID has acted before. */
-export const newHandover = ({ cluster: { spec }, status }: Facts) =>
-  status.usedHandovers?.includes(spec.handover?.id ?? "") ? undefined : spec.handover;
+/** The handover that the spec asks for, unless its ID has acted before. */
+export const newHandover = ({ intent, status }: Facts) =>
+  status.usedHandovers?.includes(intent.handover?.id ?? "") ? undefined : intent.handover;
 
 function followSpec(f: Facts): Plan | undefined {
   const { handover: h, demotion } = f.status;
   const { job, record } = f.observed.handover ?? {};
-  const asked = f.cluster.spec.handover;
+  const asked = f.intent.handover;
   if (demotion !== undefined) return undefined;
   if (h !== undefined && isHandingOver(f.cluster)) {
     if (isWithdrawn(f) && !job?.controlled && record !== undefined)
       return enter(f, { ...h, phase: "Withdrawn" }, "withdrawn before it closed the cluster");
-    if (asked?.id !== h.id || asked.reopen !== true) return undefined;
-    const ifVoided = f.cluster.spec.pair !== undefined && !consentsTo("reopen", f.cluster);
+    if (asked?.id !== h.id || asked.reopen === undefined) return undefined;
+    const ifVoided = asked.reopen === "IfVoided";
     if (h.phase === "Reopening" && (ifVoided || !h.ifVoided)) return undefined;
     return enter(
       f,
@@ -149,7 +148,7 @@ function followSpec(f: Facts): Plan | undefined {
     );
   }
   if (asked === undefined || newHandover(f) === undefined) return undefined;
-  const { id, standby, scheduleRef } = asked;
+  const { id, standby, schedule } = asked;
   // A manifest from before a disaster or a demotion must not close the cluster that comes after it.
   if (!hasFormed(f.status))
     return enter(
@@ -157,16 +156,17 @@ function followSpec(f: Facts): Plan | undefined {
       { id, standby, phase: "Withdrawn" },
       "it was set before the cluster had formed",
     );
-  if (asked.reopen === true) return undefined;
-  const next = { id, standby, ...(scheduleRef && { schedule: scheduleRef.name }) };
+  if (asked.reopen !== undefined) return undefined;
+  const next = { id, standby, ...(schedule && { schedule }) };
   return enter(f, { ...next, phase: "Preparing" }, `waiting until ${standby} can take over`);
 }
 
 /** The schedule whose storage the Job uses. */
 export function handoverSchedule(f: Facts): EtcdBackupSchedule | undefined {
   const { schedules = [] } = f.observed.handover ?? {};
-  const [asked, h] = [f.cluster.spec.handover, f.status.handover];
-  const name = asked !== undefined && asked.id === h?.id ? asked.scheduleRef?.name : h?.schedule;
+  const asked = f.intent.handover;
+  const h = f.status.handover;
+  const name = asked !== undefined && asked.id === h?.id ? asked.schedule : h?.schedule;
   if (name === undefined) return schedules.length === 1 ? schedules[0] : undefined;
   return schedules.find(({ metadata }) => metadata.name === name);
 }

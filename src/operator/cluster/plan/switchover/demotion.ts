@@ -6,16 +6,15 @@
 import type { Successor } from "../../../../backup/index.ts";
 import {
   type AbandonedWrites,
-  consentsTo,
   type Demotion,
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
   hasReopenedSince,
-  howToConsent,
   isHandedOver,
   lacksEncryption,
   optionsOf,
+  type PairStatus,
   type Problem,
 } from "../../../types/index.ts";
 import { buildLastBackup, forQuota, labelDetached, labelToken } from "../../objects/index.ts";
@@ -38,11 +37,7 @@ const reason = "BecomingStandby";
 /** Members that cannot be closed within this time have no quorum, or are too old. */
 const closeMsMax = 60_000;
 
-const isAsked = ({ cluster, status: { clusterID } }: Facts): boolean =>
-  clusterID !== undefined && cluster.spec.bootstrap?.restore?.standby?.replaces === clusterID;
-
-const askingField = (f: Facts): string =>
-  f.cluster.spec.pair ? "spec.pair.consent" : "standby.replaces";
+const isAsked = (f: Facts): boolean => f.intent.demote !== undefined;
 
 function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule }) | undefined {
   const found = (f.observed.handover?.schedules ?? []).flatMap((schedule) => {
@@ -56,9 +51,7 @@ function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule })
 export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   const successor = findSuccessor(f);
   if (successor === undefined) return undefined;
-  const follow = f.cluster.spec.pair
-    ? howToConsent("follow", f.cluster)
-    : `set standby.replaces to "${f.status.clusterID}"`;
+  const follow = f.intent.advice.toFollow;
   if (hasReopenedSince(f.cluster, successor)) {
     const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
     return { reason: "SuccessorFound", message };
@@ -72,10 +65,10 @@ export function demotionRefusal(f: Facts): string | undefined {
   const { demotion: begun, transition, hibernation } = f.status;
   if (!isAsked(f) || begun !== undefined) return undefined;
   const refused = (advice: string, why: string): string =>
-    `${advice}: ${askingField(f)} has no effect, because ${why}`;
-  if (f.cluster.spec.bootstrap?.restore?.standby?.promote !== undefined)
+    `${advice}: ${f.intent.advice.demoteField} has no effect, because ${why}`;
+  if (f.intent.promote !== undefined)
     return refused("remove standby.promote", "the new standby would be promoted at once");
-  const source = f.observed.bootstrapSource;
+  const { source } = f.intent;
   if (source?.kind === "missing") return refused("correct the source", source.message);
   if (transition !== undefined && isBeforeSwitch(f, transition))
     return refused(`wait for ${transition.request}`, "that is replacing the members");
@@ -85,7 +78,7 @@ export function demotionRefusal(f: Facts): string | undefined {
   const successor = findSuccessor(f);
   const { namespace, name } = f.cluster.metadata;
   const isNamesake = successor?.cluster === `${namespace}/${name}`;
-  const isChosen = f.cluster.spec.bootstrap?.restore?.source.history !== undefined;
+  const isChosen = f.intent.restore?.source.history !== undefined;
   if (isNamesake && successor.history !== undefined && !isChosen)
     return refused(
       `set source.history to "${successor.history}"`,
@@ -104,7 +97,7 @@ export function demotion(f: Facts): Plan | undefined {
   if (d === undefined) return isAsked(f) && !demotionRefusal(f) ? begin(f) : undefined;
   if (!isAsked(f)) {
     const set = { demotion: undefined };
-    return stepPlan({ kind: "latch", set }, reason, `${askingField(f)} was withdrawn`);
+    return stepPlan({ kind: "latch", set }, reason, `${f.intent.advice.demoteField} was withdrawn`);
   }
   if (d.phase === "Closing") return close(f, d);
   if (d.phase === "BackingUp") return backUp(f, d);
@@ -253,7 +246,7 @@ const forgotten = [
  */
 function startAnew(f: Facts, d: Demotion): Plan {
   const { token, member } = f.context.fresh;
-  const [restore, source] = [f.cluster.spec.bootstrap?.restore, f.observed.bootstrapSource];
+  const { restore, source, demote } = f.intent;
   if (restore === undefined || source?.kind !== "follow")
     return stopPlan(
       "HandoverBlocked",
@@ -261,14 +254,14 @@ function startAnew(f: Facts, d: Demotion): Plan {
     );
   const status = { ...f.status, clusterToken: token, seed: member };
   const { step } = latchSource({ ...f, status }, restore, source);
-  const isPlanned = isHandedOver(f.cluster) && !consentsTo("follow", f.cluster);
+  const pair: PairStatus = demote === "AfterHandover" ? { start: "Standby" } : { yields: true };
   const set: LatchSet = {
     ...Object.fromEntries(forgotten.map((field) => [field, undefined])),
     clusterToken: token,
     lineage: token,
     seed: member,
     ...(step?.kind === "latch" && step.set),
-    pair: f.cluster.spec.pair && (isPlanned ? { start: "Standby" } : { yields: true }),
+    pair: f.intent.kind === "Pair" ? pair : undefined,
     ...(isHandedOver(f.cluster)
       ? { handedOverToken: f.status.clusterToken }
       : { abandoned: abandoned(f, d) }),

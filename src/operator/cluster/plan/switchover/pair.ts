@@ -2,21 +2,19 @@
 
 import { neededRelease } from "../../../../backup/index.ts";
 import {
-  consentsTo,
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
   howToConsent,
   isHandedOver,
-  isPrimary,
   type Job,
   otherSideOf,
   type PairStatus,
   type Problem,
-  sideOf,
 } from "../../../types/index.ts";
 import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
 import { type Facts, stepPlan, stopPlan } from "../facts.ts";
+import type { PairIntent } from "../intent/types.ts";
 import {
   awaitLookUp,
   bootstrapTransition,
@@ -27,23 +25,24 @@ import { type LookUp, lookUp, type NoBackup } from "../recovery/look-up.ts";
 import { withWarning } from "../recovery/phases.ts";
 import { tellStandby } from "../recovery/standby.ts";
 import type { Plan } from "../types.ts";
-import { pairRestore, pairSchedule, takeOverRefusal } from "./pair-steps.ts";
+import { pairRestore, takeOverRefusal } from "./pair-storage.ts";
 
 /** The flags that only a side without members gives to its look-up. */
-function choiceFlags({ cluster, status }: Facts): string[] {
+function choiceFlags({ status }: Facts, { keep, mayBegin }: PairIntent): string[] {
   if (hasFormed(status)) return [];
-  if (consentsTo("force", cluster)) return ["--keep=own"];
-  if (consentsTo("follow", cluster) || status.pair?.yields) return ["--keep=other"];
-  // Two sides begin only if their manifests differ in both fields.
-  const isFirst = cluster.spec.pair?.sides[0] === sideOf(cluster);
-  return isFirst && isPrimary(cluster) ? ["--may-begin"] : [];
+  if (keep !== undefined) return flagsOf({ keep });
+  return mayBegin ? ["--may-begin"] : [];
 }
 
-function askStorage(f: Facts, schedule: EtcdBackupSchedule): { job: Job; result: LookUp } {
+function askStorage(
+  f: Facts,
+  pair: PairIntent,
+  schedule: EtcdBackupSchedule,
+): { job: Job; result: LookUp } {
   const { cluster } = f;
   const { source, ...reader } = pairRestore(cluster, schedule);
-  const names = flagsOf({ cluster: sideOf(cluster), otherSide: otherSideOf(cluster) });
-  const command = ["newest", ...names, ...choiceFlags(f)];
+  const names = flagsOf({ cluster: pair.side, otherSide: pair.otherSide });
+  const command = ["newest", ...names, ...choiceFlags(f, pair)];
   const search = { ...reader, storage: source.location, command };
   const job = buildLookUpJob(cluster, cluster, search, f.context.defaultImage);
   const result = lookUp(search, job, f.observed.lookUpJob);
@@ -72,7 +71,7 @@ function needsStart(f: Facts): boolean {
 
 /** Only spec.bootstrap.restore can take the place of spec.pair on a side that has found stored data. */
 function withoutPair(f: Facts): Plan | undefined {
-  const { restore } = f.cluster.spec.bootstrap ?? {};
+  const { restore } = f.intent;
   const substitute = f.status.pair?.start === "Restore" ? restore : restore?.standby;
   if (f.status.pair === undefined || substitute !== undefined) return undefined;
   const fields = f.status.pair.start === "Restore" ? "a source" : "a source and standby: {}";
@@ -83,15 +82,15 @@ function withoutPair(f: Facts): Plan | undefined {
 /** Latches how a side without members begins. No seed is filled before that. */
 export function pairStart(f: Facts): Plan | undefined {
   if (!needsStart(f)) return undefined;
-  if (f.cluster.spec.pair === undefined) return withoutPair(f);
-  const schedule = pairSchedule(f.observed);
+  if (f.intent.kind !== "Pair") return withoutPair(f);
+  const { schedule } = f.intent;
   // A standby that stops here starts no member, so its pod must not answer a handover.
   if (typeof schedule === "string")
     return tellStandby(f) ?? stopPlan("RestoreSourceMissing", schedule);
   const restore = pairRestore(f.cluster, schedule);
   const isRestoring = bootstrapTransition(f)?.request === bootstrapRequest(restore);
   if (f.status.pair?.start === "Standby" || isRestoring) return undefined;
-  const { job, result } = askStorage(f, schedule);
+  const { job, result } = askStorage(f, f.intent, schedule);
   if (result.kind === "found") {
     const plan = latchSource(f, restore, result.source, result.note);
     return withStart(withWarning(plan, result.warning), "Restore");
@@ -114,7 +113,8 @@ function withStart(plan: Plan, start: NonNullable<PairStatus["start"]>): Plan {
 
 function withAdvice(f: Facts, { kind, message }: NoBackup): string {
   const { report } = f.observed.lookUpJob ?? {};
-  const [other, force] = [otherSideOf(f.cluster), howToConsent("force", f.cluster)];
+  const other = otherSideOf(f.cluster);
+  const force = f.intent.advice.toForce;
   if (kind === "running") return `${message}. If ${other} serves, it waits for that side's base`;
   if (hasReason(report, "OtherSideSilent"))
     return `${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
@@ -122,14 +122,15 @@ function withAdvice(f: Facts, { kind, message }: NoBackup): string {
     return `${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
   if (hasReason(report, "ArtifactMissing")) return `${message}. To accept that loss, ${force}`;
   if (!hasReason(report, "SidesDiverged")) return message;
-  return `${message}. If the clients use ${other}, ${howToConsent("follow", f.cluster)}. Otherwise stop that side, and ${force}`;
+  return `${message}. If the clients use ${other}, ${f.intent.advice.toFollow}. Otherwise stop that side, and ${force}`;
 }
 
 /** The look-up of a side that has handed over, until it becomes the standby. */
 function successorLookUp(f: Facts): ReturnType<typeof askStorage> | undefined {
-  const schedule = f.cluster.spec.pair && pairSchedule(f.observed);
+  if (f.intent.kind !== "Pair") return undefined;
+  const { schedule } = f.intent;
   const isWaiting = isHandedOver(f.cluster) && f.status.demotion === undefined;
-  return isWaiting && typeof schedule === "object" ? askStorage(f, schedule) : undefined;
+  return isWaiting && typeof schedule === "object" ? askStorage(f, f.intent, schedule) : undefined;
 }
 
 /** It only takes steps, so that repairs go on. It removes every other look-up of a formed cluster, whose answer would be stale. */
@@ -144,12 +145,12 @@ export function awaitSuccessor(f: Facts): Plan | undefined {
 
 /** What keeps spec.pair from being carried out, apart from the first look-up. */
 export function pairProblem(f: Facts): Problem | undefined {
-  if (f.cluster.spec.pair === undefined) return undefined;
+  if (f.intent.kind !== "Pair") return undefined;
   const blocked = (message: string | undefined): Problem | undefined =>
     message === undefined ? undefined : { reason: "HandoverBlocked", message };
-  const schedule = pairSchedule(f.observed);
+  const { schedule } = f.intent;
   if (typeof schedule === "string") return hasFormed(f.status) ? blocked(schedule) : undefined;
-  if (f.status.standby !== undefined && isPrimary(f.cluster))
+  if (f.status.standby !== undefined && f.intent.isPrimary)
     return blocked(takeOverRefusal(f.cluster, schedule));
   const { result } = successorLookUp(f) ?? {};
   if (result === undefined || result.kind === "running" || result.kind === "follow")
@@ -157,7 +158,7 @@ export function pairProblem(f: Facts): Problem | undefined {
   const other = otherSideOf(f.cluster);
   // A recovery of the closed members makes a cluster that no handover has ended.
   if (result.kind === "failed" && hasReason(f.observed.lookUpJob?.report, "SidesDiverged"))
-    return blocked(`${result.message}. If ${other} serves, ${howToConsent("follow", f.cluster)}`);
+    return blocked(`${result.message}. If ${other} serves, ${f.intent.advice.toFollow}`);
   const why = result.kind === "found" ? "The newest data is this side's" : result.message;
   const message = `check ${other} and its schedule: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${howToConsent("reopen", f.cluster)}`;
   return blocked(imageAdvice(f)) ?? { reason: "NobodyServes", message };

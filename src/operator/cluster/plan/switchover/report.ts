@@ -8,7 +8,6 @@ import {
   isClosed,
   isHandingOver,
   type Problem,
-  sideOf,
 } from "../../../types/index.ts";
 import { handoverJobName } from "../../objects/index.ts";
 import { type Facts, isBriefSilence, waitPlan } from "../facts.ts";
@@ -47,8 +46,8 @@ function jobProblem(f: Facts): string | undefined {
   if (job === undefined) {
     if (
       handoverSchedule(f) !== undefined ||
-      f.cluster.spec.handover === undefined ||
-      f.cluster.spec.pair
+      f.intent.handover === undefined ||
+      f.intent.kind === "Pair"
     )
       return undefined;
     return "name a schedule of this cluster in spec.handover.scheduleRef: it must have spec.continuous, and its storage must be the standby's source";
@@ -64,11 +63,13 @@ function jobProblem(f: Facts): string | undefined {
 }
 
 function specProblem(f: Facts): string | undefined {
-  const [asked, h] = [f.cluster.spec.handover, f.status.handover];
+  const asked = f.intent.handover;
+  const h = f.status.handover;
   if (h?.phase === "Failed" && asked?.id === h.id)
     return `give spec.handover and the standby's takeOver a new ID: ${h.message}`;
   if (newHandover(f) === undefined || f.status.demotion !== undefined) return undefined;
-  if (isClosed(f.cluster)) return `${howToReopen(f)}: handover ${h?.id} has closed the cluster`;
+  if (isClosed(f.cluster))
+    return `${f.intent.advice.toReopen}: handover ${h?.id} has closed the cluster`;
   return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
 }
 
@@ -76,7 +77,7 @@ function specProblem(f: Facts): string | undefined {
 function outage(f: Facts): string | undefined {
   const logged = presentJob(f) && f.observed.handover?.logged;
   if (f.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
-  return `mend the cause, or ${howToReopen(f)}: no cluster serves. ${logged.problem}`;
+  return `mend the cause, or ${f.intent.advice.toReopen}: no cluster serves. ${logged.problem}`;
 }
 
 /** What keeps spec.handover or standby.replaces from being carried out. */
@@ -84,11 +85,6 @@ export function handoverProblem(f: Facts): Problem | undefined {
   const message = demotionRefusal(f) ?? specProblem(f) ?? jobProblem(f) ?? outage(f);
   return message === undefined ? undefined : { reason: "HandoverBlocked", message };
 }
-
-const howToReopen = ({ cluster, status: { handover: h } }: Facts): string =>
-  cluster.spec.pair
-    ? `set spec.pair.primary to ${sideOf(cluster)}`
-    : `set spec.handover to {id: ${h?.id}, standby: ${h?.standby ?? "none/none"}, reopen: true}`;
 
 /** Ends the message of a reopening that has to void its handover first. */
 export const withoutStorage = ({ cluster, status: { handover: h } }: Facts): string =>
@@ -109,21 +105,22 @@ export function handoverWait(f: Facts): Plan | undefined {
   if (h.phase === "Preparing") {
     const what =
       presentJob(f) || mayClose(f)
-        ? `${h.standby} ${f.cluster.spec.pair ? "names itself as the primary and " : ""}can take over`
+        ? `${h.standby} ${f.intent.kind === "Pair" ? "names itself as the primary and " : ""}can take over`
         : "the members are settled and awake";
     const message = `handover ${h.id} closes the cluster once ${what}${detail}`;
     return { ...waitPlan("HandingOver", message), isScheduled: true };
   }
   const closed = `the cluster is closed at revision ${h.revision}`;
   if (h.phase === "HandedOver") {
-    const next = f.cluster.spec.pair
-      ? `It becomes the standby once ${f.cluster.spec.pair.keepClosed ? "you remove spec.pair.keepClosed" : "that cluster has stored a base"}`
-      : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${f.status.clusterID}"`;
+    const next =
+      f.intent.kind === "Pair"
+        ? `It becomes the standby once ${f.intent.keepsClosed ? "you remove spec.pair.keepClosed" : "that cluster has stored a base"}`
+        : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${f.status.clusterID}"`;
     const message = `${closed}, and ${h.standby} has taken over. ${next}`;
     return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   }
   const until = presentJob(f) ? ` until ${h.standby} takes over` : "";
-  const message = `${closed}${until}${detail}. To serve again, ${howToReopen(f)}`;
+  const message = `${closed}${until}${detail}. To serve again, ${f.intent.advice.toReopen}`;
   if (until === "") return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   return { ...waitPlan("HandingOver", message, 1_000), isScheduled: true };
 }

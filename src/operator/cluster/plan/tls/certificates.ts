@@ -272,7 +272,7 @@ function latchPeerName(f: Facts): Plan | undefined {
     return undefined;
   }
   // The old members of an import lack the name.
-  const isJoining = f.cluster.spec.bootstrap?.import && f.status.clusterID === undefined;
+  const isJoining = f.intent.import && f.status.clusterID === undefined;
   const hasOld = isMixed(f.cluster) || (isJoining && f.status.import?.phase !== "Copying");
   if (hasOld || peerNameFault(f) !== undefined) return undefined;
   const name = peerHostname(f.cluster);

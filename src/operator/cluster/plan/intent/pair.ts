@@ -1,0 +1,156 @@
+/** Parses spec.pair. Pure. The table of its cases is in src/operator/cluster/DESIGN.md#pairs. */
+
+import { anyHandover } from "../../../../backup/index.ts";
+import {
+  asksToReopen,
+  consentsTo,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
+  hasFormed,
+  heededPromote,
+  holdingField,
+  howToConsent,
+  isClosed,
+  isHandedOver,
+  isHandingOver,
+  isPrimary,
+  otherSideOf,
+  type PairAction,
+  type PairSpec,
+  sideOf,
+} from "../../../types/index.ts";
+import { digestOf } from "../../objects/index.ts";
+import type { Observed } from "../../observe/types.ts";
+import { pairRestore, pairSchedule, takeOverRefusal } from "../switchover/pair-storage.ts";
+import type { HandoverIntent, PairIntent, StepsIntent } from "./types.ts";
+
+/** What the parts of the intent are derived from. */
+interface Side {
+  readonly cluster: EtcdCluster;
+  /** The fields of single steps that stand beside spec.pair. */
+  readonly steps: StepsIntent;
+  readonly schedule: EtcdBackupSchedule | undefined;
+  readonly consent: PairAction | undefined;
+}
+
+export function pairIntent(observed: Observed, pair: PairSpec, steps: StepsIntent): PairIntent {
+  const { cluster, lookUpJob } = observed;
+  const found = pairSchedule(observed);
+  const schedule = typeof found === "string" ? undefined : found;
+  const side = { cluster, steps, schedule, consent: consentOf(cluster, steps) };
+  const keepsClosed = pair.keepClosed === true && steps.demote === undefined;
+  // Until the successor has a base, the closed members are the quickest way back.
+  const hasBase = lookUpJob?.report?.follows === true && !lookUpJob.deleting;
+  const demote = schedule && demotionOf(side, hasBase && !keepsClosed);
+  const { status } = cluster;
+  const isStandby =
+    schedule !== undefined && !hasFormed(status) && status?.pair?.start === "Standby";
+  const promote = isStandby ? promotionOf(side) : undefined;
+  const takesOver =
+    isStandby && !promote && isPrimary(cluster) && !takeOverRefusal(cluster, schedule);
+  return {
+    kind: "Pair",
+    ...firstDataOf(side, isStandby || demote !== undefined),
+    promote,
+    takeOver: takesOver ? anyHandover : undefined,
+    handover: handoverOf(side),
+    demote,
+    side: sideOf(cluster),
+    otherSide: otherSideOf(cluster) ?? "",
+    isPrimary: isPrimary(cluster),
+    schedule: found,
+    keep: choiceOf(side),
+    // Two sides begin only if their manifests differ in both fields.
+    mayBegin: pair.sides[0] === sideOf(cluster) && isPrimary(cluster),
+    keepsClosed,
+    hasPromoteField: steps.promote !== undefined,
+    warning: stepFieldWarning(side),
+    advice: {
+      toForce: howToConsent("force", cluster),
+      toFollow: howToConsent("follow", cluster),
+      toReopen: `set spec.pair.primary to ${sideOf(cluster)}`,
+      promoteField: "spec.pair.consent",
+      demoteField: "spec.pair.consent",
+    },
+  };
+}
+
+/** A used consent may stay in the spec, and must not hide one that a field of single steps gives later. */
+function consentOf(cluster: EtcdCluster, steps: StepsIntent): PairAction | undefined {
+  if (hasFormed(cluster.status)) {
+    if (steps.demote === "GivingUp" || consentsTo("follow", cluster)) return "follow";
+    return asksToReopen(cluster) || consentsTo("reopen", cluster) ? "reopen" : undefined;
+  }
+  const promote = heededPromote(cluster);
+  if (promote === "Force" || consentsTo("force", cluster)) return "force";
+  if (promote === "IfSourceStopped" || consentsTo("promote", cluster)) return "promote";
+  return consentsTo("follow", cluster) ? "follow" : undefined;
+}
+
+function promotionOf({ consent }: Side): PairIntent["promote"] {
+  if (consent === "force") return "Force";
+  return consent === "promote" ? "IfSourceStopped" : undefined;
+}
+
+function choiceOf({ cluster, consent }: Side): PairIntent["keep"] {
+  if (consent === "force") return "own";
+  return consent === "follow" || cluster.status?.pair?.yields ? "other" : undefined;
+}
+
+function demotionOf({ cluster, consent }: Side, isReleased: boolean): PairIntent["demote"] {
+  const { clusterID, demotion } = cluster.status ?? {};
+  if (clusterID === undefined) return undefined;
+  if (consent === "follow") return "GivingUp";
+  return isHandedOver(cluster) && (demotion || isReleased) ? "AfterHandover" : undefined;
+}
+
+/** spec.bootstrap counts only if the storage had nothing, and never makes a standby. */
+function firstDataOf(
+  { cluster, steps, schedule }: Side,
+  follows: boolean,
+): Pick<PairIntent, "restore" | "source" | "import"> {
+  const none = { restore: undefined, source: undefined, import: undefined };
+  const { start = "New" } = cluster.status?.pair ?? {};
+  if (schedule && follows) {
+    const restore = pairRestore(cluster, schedule, {});
+    return { ...none, restore, source: { kind: "follow", location: restore.source.location } };
+  }
+  if (schedule && start === "Restore") return { ...none, restore: pairRestore(cluster, schedule) };
+  if (start !== "New" || steps.restore?.standby !== undefined) return none;
+  return { restore: steps.restore, source: steps.source, import: steps.import };
+}
+
+function handoverOf({ cluster, schedule, consent }: Side): HandoverIntent | undefined {
+  const { handover: present, clusterID, usedHandovers = [] } = cluster.status ?? {};
+  const handover = (id: string, reopen?: HandoverIntent["reopen"]): HandoverIntent => ({
+    id,
+    standby: otherSideOf(cluster) ?? "",
+    schedule: schedule?.metadata.name,
+    reopen,
+  });
+  if (present === undefined || !isHandingOver(cluster)) {
+    if (isPrimary(cluster) || clusterID === undefined || schedule === undefined) return undefined;
+    if (holdingField(cluster) !== undefined) return undefined;
+    return handover(digestOf([cluster.metadata.uid, clusterID, usedHandovers[0]]));
+  }
+  if (consent === "reopen") return handover(present.id, "Forced");
+  if (!isPrimary(cluster) || isHandedOver(cluster)) return handover(present.id);
+  return isClosed(cluster) ? handover(present.id, "IfVoided") : undefined;
+}
+
+function stepFieldWarning({ cluster, steps }: Side): string | undefined {
+  const { status = {} } = cluster;
+  const instead = (field: string, primary: string | undefined): string =>
+    `remove ${field}: it has no effect beside spec.pair. To switch over, set spec.pair.primary to ${primary} on both sides, or use a plugin of 0.12 or later`;
+  if (hasFormed(status)) {
+    const field = holdingField(cluster);
+    if (field !== undefined && !isPrimary(cluster) && !isHandingOver(cluster))
+      return `set spec.pair.primary on both sides to the side that should serve, and then remove ${field}: that field keeps this side from handing over to ${otherSideOf(cluster)}`;
+    const isNew = steps.handover && !status.usedHandovers?.includes(steps.handover.id);
+    return isNew ? instead("spec.handover", otherSideOf(cluster)) : undefined;
+  }
+  if (status.pair?.start !== "Standby") return undefined;
+  if (steps.promote && !status.pair.heedsPromote)
+    return "remove spec.bootstrap.restore.standby.promote, also from Git: it was set before this side became a standby, and has no effect. To promote this side, set it again once this warning has gone";
+  return steps.takeOver && instead("spec.bootstrap.restore.standby.takeOver", sideOf(cluster));
+}

@@ -1,0 +1,72 @@
+/** What the spec asks about a cluster's role. See src/operator/cluster/DESIGN.md#the-intent. */
+
+import type { Promotion } from "../../../../backup/index.ts";
+import type {
+  BootstrapImport,
+  BootstrapRestore,
+  EtcdBackupSchedule,
+} from "../../../types/index.ts";
+import type { Resolution } from "../../observe/index.ts";
+
+export interface HandoverIntent {
+  readonly id: string;
+  readonly standby: string;
+  /** Default: the cluster's only schedule with `continuous`. */
+  readonly schedule: string | undefined;
+  /** IfVoided: the cluster stays closed unless the storage shows that nobody has taken over. */
+  readonly reopen: "IfVoided" | "Forced" | undefined;
+}
+
+/** The steps that either form of the spec can ask for. */
+interface Steps {
+  /** The data of the next first member. With `standby`, it is followed. Only `promote`, `takeOver` and `demote` say what a standby does. */
+  readonly restore: BootstrapRestore | undefined;
+  /** What `restore` leads to, until that is latched. */
+  readonly source: Resolution | undefined;
+  readonly import: BootstrapImport | undefined;
+  readonly promote: Promotion | undefined;
+  /** The ID of a handover that this standby has not taken before, or `anyHandover`. */
+  readonly takeOver: string | undefined;
+  readonly handover: HandoverIntent | undefined;
+  /** The formed cluster is to become a standby. GivingUp: the user accepts the loss of writes that only it has. */
+  readonly demote: "AfterHandover" | "GivingUp" | undefined;
+}
+
+/** How a message asks for a step, in the form that the spec uses. */
+interface Advice {
+  readonly toForce: string;
+  readonly toFollow: string;
+  readonly toReopen: string;
+  readonly promoteField: string;
+  readonly demoteField: string;
+}
+
+/** From spec.handover and spec.bootstrap. */
+export interface StepsIntent extends Steps {
+  readonly kind: "Steps";
+  readonly advice: Advice;
+  /** standby.takeOver is left over from an earlier switchover. */
+  readonly hasUsedTakeOver: boolean;
+}
+
+/** From spec.pair, and the fields of single steps that count as its consents. */
+export interface PairIntent extends Steps {
+  readonly kind: "Pair";
+  readonly advice: Advice;
+  readonly side: string;
+  readonly otherSide: string;
+  readonly isPrimary: boolean;
+  /** A text says why the side has no storage. */
+  readonly schedule: EtcdBackupSchedule | string;
+  /** Whose data counts for a side without members, if the storage cannot tell. */
+  readonly keep: "own" | "other" | undefined;
+  /** Whether the side may start if nothing is stored. */
+  readonly mayBegin: boolean;
+  readonly keepsClosed: boolean;
+  /** standby.promote is set, whether or not it acts. */
+  readonly hasPromoteField: boolean;
+  /** Advice on a field of single steps that has no effect, or holds a handover back. */
+  readonly warning: string | undefined;
+}
+
+export type Intent = StepsIntent | PairIntent;
