@@ -1831,6 +1831,16 @@ spec:
                     start: {type: string, enum: [New, Restore, Standby], description: "How the present members begin. New follows spec.bootstrap."}
                     heedsPromote: {type: boolean, description: "This standby was seen without standby.promote, so that field is not left over."}
                     yields: {type: boolean, description: "This side has given up writes, and the storage may not show that yet."}
+                    lastTurn: {type: integer, format: int64, description: "The highest turn that the storage had when the data was chosen."}
+                turn:
+                  description: This side's last claim of a turn in its pair. The side with the newest turn may serve.
+                  type: object
+                  properties:
+                    claim: {type: string, description: "The claim's ID."}
+                    number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
+                    scope: {type: string, description: "The other side and the storage for which the number counts."}
+                    confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
+                    forced: {type: boolean, description: "The members serve by a consent, and claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object

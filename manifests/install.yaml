@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 spec:
   maxUnavailable: 1
   # An operator that never becomes ready must not stop a drain.
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 
 ---
 # Source: quoin/templates/crds.yaml
@@ -1637,6 +1637,16 @@ spec:
                         cluster: {type: string, description: "Its namespace/name."}
                         history: {type: string}
                         revision: {type: integer, format: int64, description: "The last revision of this cluster that it has."}
+                    turn:
+                      description: The newest turn of the cluster's pair. Without a report of the archiver, it stays only if the cluster has lost its turn.
+                      type: object
+                      properties:
+                        number: {type: integer, format: int64, description: "0 if the storage has no turn."}
+                        side: {type: string, description: "The namespace/name of the side that has it. Absent if its claim is damaged."}
+                        claimed: {type: boolean, description: "It has a sound claim. Otherwise only the outcome of a takeover or a promotion shows it."}
+                        handover: {type: string, description: "The handover by which the other side has taken over."}
+                        sharedRevision: {type: integer, format: int64, description: "The last revision of this cluster that the other side is known to have."}
+                        storing: {type: boolean, description: "The other side has stored log of this turn within the last half minute."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map
@@ -3488,6 +3498,16 @@ spec:
                     start: {type: string, enum: [New, Restore, Standby], description: "How the present members begin. New follows spec.bootstrap."}
                     heedsPromote: {type: boolean, description: "This standby was seen without standby.promote, so that field is not left over."}
                     yields: {type: boolean, description: "This side has given up writes, and the storage may not show that yet."}
+                    lastTurn: {type: integer, format: int64, description: "The highest turn that the storage had when the data was chosen."}
+                turn:
+                  description: This side's last claim of a turn in its pair. The side with the newest turn may serve.
+                  type: object
+                  properties:
+                    claim: {type: string, description: "The claim's ID."}
+                    number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
+                    scope: {type: string, description: "The other side and the storage for which the number counts."}
+                    confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
+                    forced: {type: boolean, description: "The members serve by a consent, and claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object
@@ -4889,7 +4909,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 rules:
   # The operator's permissions. templates/rbac.yaml puts them into a ClusterRole, or into a Role in each
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
@@ -4984,7 +5004,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -5001,7 +5021,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [quoin.dev]
@@ -5017,7 +5037,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -5032,7 +5052,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5052,7 +5072,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -5067,7 +5087,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 spec:
   selector:
     app.kubernetes.io/name: quoin-operator
@@ -5085,7 +5105,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.13.0"
+    app.kubernetes.io/version: "0.14.0"
 spec:
   replicas: 2
   selector:

@@ -185,6 +185,11 @@ export class FakeEtcd implements EtcdAdmin {
     return this.records.get(this.#of(endpoint).token) ?? none;
   }
 
+  /** These members have a fixed revision. */
+  raiseRevision(): Promise<ChangeResult> {
+    return Promise.reject(new Error("a fake member cannot raise its revision"));
+  }
+
   async closeCluster(endpoint: string, id: string, after: number): Promise<ChangeResult> {
     const record = { phase: "Closed", id, standby: "", index: after + 1, revision: 7 } as const;
     this.records.set(this.#of(endpoint).token, record);

@@ -92,7 +92,40 @@ export interface ArchiverStatus {
    */
   readonly upkeepProblem?: string;
   readonly successor?: Successor;
+  /** Only in a pair, and only while the storage answers. */
+  readonly turn?: NewestTurn;
 }
+
+/** The newest turn of a pair, as one side sees it (turns/DESIGN.md). */
+export interface NewestTurn {
+  /** 0 if the storage has no turn. */
+  readonly number: number;
+  /** `<namespace>/<name>`. Absent if there is no turn, or its claim is damaged. */
+  readonly side?: string;
+  /** It has a sound claim. Otherwise only an outcome shows it. */
+  readonly claimed?: boolean;
+  /** The handover by which the other side has taken over from this one. */
+  readonly handover?: string;
+  /** The last revision of this side's present cluster that the other side is known to have. */
+  readonly sharedRevision?: number;
+  /** The other side has stored log of this turn within the last half minute. */
+  readonly storing?: boolean;
+}
+
+export interface ClaimedTurn {
+  readonly number: number;
+  /** The members must have at least this revision before they serve. */
+  readonly revision?: number | undefined;
+  /** When the claim was last read. */
+  readonly time: string;
+}
+
+/** The operator passes these as variables, which an older image ignores. Without them, nothing claims or watches turns. */
+export const pairVariables = {
+  otherSide: "BACKUP_OTHER_SIDE",
+  claim: "BACKUP_CLAIM_ID",
+  token: "BACKUP_CLAIM_TOKEN",
+} as const;
 
 /** A standby that was promoted from the archived cluster, although that is open. */
 export interface Successor {

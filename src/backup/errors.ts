@@ -38,6 +38,8 @@ export type BackupErrorCode =
   | "SidesDiverged"
   /** The other side of a pair should serve, and has stored nothing to follow. */
   | "OtherSideSilent"
+  /** Another set of members has a newer turn in the pair. */
+  | "TurnTaken"
   /** SIGTERM: deadline, drain or deletion. */
   | "Interrupted";
 

@@ -25,6 +25,8 @@ export const features = {
   authors: "0.8",
   /** `--other-side` of `newest` and `standby`, and `reopen --if-voided`. */
   pair: "0.12",
+  /** `claim`, and the variables by which `standby`, `reopen` and `archive` take part in turns. */
+  turns: "0.14",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -49,6 +49,7 @@ const lasting: ReadonlySet<string> = new Set<BackupErrorCode>([
   "HandoverUsed",
   "HandedOver",
   "SidesDiverged",
+  "TurnTaken",
 ]);
 
 const exitCodeOf = ({ outcome, reason = "Unexpected", checked, copied }: JobReport): number =>
@@ -75,6 +76,7 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
   const commands = (Object.keys(backupCommands) as BackupCommandName[]).map((name) => ({
     name,
     short: backupCommands[name].short,
+    hidden: "hidden" in backupCommands[name],
     load: async (): Promise<Command> => ({
       ...backupCommands[name],
       run: (invocation) => runCommand(name, invocation),

@@ -78,6 +78,31 @@ export interface PairQuestion {
   readonly mayBegin: boolean;
 }
 
+/** Both are `<namespace>/<name>`. */
+export interface PairNames {
+  readonly side: string;
+  readonly otherSide: string;
+}
+
+/** A set of members that claims a turn. */
+export interface Claimant {
+  readonly id: string;
+  readonly token: string;
+}
+
+export interface ClaimOptions extends PairNames, Claimant, Pick<SourceCluster, "clusterId"> {
+  readonly kind: "claim";
+  /** The members' present revision, if one has answered. */
+  readonly revision?: number;
+  /** 0 if the members continue their revisions. */
+  readonly bump: number;
+  /** The last turn that the claim may follow. Without it, the claim follows any turn of its own side. */
+  readonly after?: number;
+  readonly isAdopted: boolean;
+  /** The members serve already, by a consent. */
+  readonly isForced: boolean;
+}
+
 /** The running cluster that a snapshot is taken from. */
 export interface SourceCluster {
   readonly endpoints: readonly string[];
@@ -105,6 +130,7 @@ export interface ArchiveOptions extends Omit<SaveOptions, "kind" | "extra"> {
   readonly windowMs: number;
   /** The given flags that `save` knows, for taking a base. */
   readonly saveArgs: readonly string[];
+  readonly pair?: PairNames;
   /** A new history begins only if this resolves. */
   readonly beforeHistory?: () => Promise<void>;
 }
@@ -161,6 +187,8 @@ export interface StandbyOptions extends SeedOptions {
   readonly history?: string;
   /** In a pair: the standby's own `<namespace>/<name>`. */
   readonly side?: string;
+  /** Only beside `side`. */
+  readonly claimant?: Claimant;
 }
 
 interface HandoverOptions extends SourceCluster, Pick<BackupChoice, "cluster"> {
@@ -178,6 +206,7 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
   readonly namesCluster: boolean;
   /** A closed cluster stays closed unless the storage shows that the handover is void. */
   readonly ifVoided?: true;
+  readonly pair?: PairNames & Claimant;
 }
 
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {
@@ -202,6 +231,7 @@ export type CommandOptions =
   | StandbyOptions
   | HandOverOptions
   | ReopenOptions
+  | ClaimOptions
   | VerifyOptions
   | NewestOptions
   | { readonly kind: "delete"; readonly key: string; readonly lineage: string };

@@ -46,6 +46,8 @@ export async function runJob(
       return (await import("./switchover/hand-over.ts")).handOver(options, job);
     case "reopen":
       return (await import("./switchover/reopen.ts")).reopen(options, job);
+    case "claim":
+      return (await import("./turns/command.ts")).runClaim(options, job);
     case "newest":
       if (options.pair !== undefined)
         return (await import("./switchover/pair.ts")).lookUpPair(

@@ -1,6 +1,12 @@
 /** The storage interface, the manifest and the report that a Job gives the operator. */
 
-import type { ArchivePoint, HandoverResult, ReachedPoint } from "./archive-types.ts";
+import type {
+  ArchivePoint,
+  ClaimedTurn,
+  HandoverResult,
+  NewestTurn,
+  ReachedPoint,
+} from "./archive-types.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /**
@@ -262,6 +268,12 @@ export interface JobReport {
   readonly empty?: true;
   /** Set by `newest --other-side` if the cluster is to be the standby of that side. */
   readonly follows?: true;
+  /** Set by `newest --other-side`: the highest turn when it chose the data. */
+  readonly lastTurn?: number;
+  /** Set by `claim` and by a pair's standby. Beside `rival`, it has been overtaken. */
+  readonly claimed?: ClaimedTurn;
+  /** Set by `claim`: the turn because of which it has failed. */
+  readonly rival?: NewestTurn;
   /** What `verify` found in a cluster's backups. `damagedKeys` has the newest five, newest first. */
   readonly checked?: {
     readonly passed: number;

@@ -32,6 +32,7 @@ const lines = {
   copy: "copy s3://b s3://c --cluster=a/b --lineage=l --schedule=a/s",
   delete: "delete s3://b --key=k --lineage=l",
   pull: "pull --data-dir=/d",
+  claim: "claim s3://b --cluster=ns/a --other-side=ns/b --id=x --token=t",
 } satisfies Record<keyof typeof backupCommands, string>;
 
 test("no empty flag of any command passes in silence, except those of other storages", () => {

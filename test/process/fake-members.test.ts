@@ -201,4 +201,21 @@ test("the operator closes a real member, and tells that from an alarm", async ()
   const { closed, alarms } = await admin.status(endpoint, signal);
   assert.deepEqual([closed, alarms], [true, []]);
   assert.equal((await admin.memberList(endpoint, signal)).members.length, 1);
+  await assert.rejects(admin.raiseRevision(endpoint, 500, signal), /closed for handover x/);
+});
+
+test("the operator raises a real member's revision, also after an interrupted attempt", async () => {
+  await using dir = await tempDir();
+  await using member = (await createMembers(quoin, dir.path, 1))[0] as Member;
+  member.start();
+  await member.ready();
+  using stack = new DisposableStack();
+  const admin = stack.adopt(new ClientAdmin(createClock()), (it) => it.close());
+  const { endpoint } = member;
+  const { signal } = new AbortController();
+  assert.equal(await admin.closeCluster(endpoint, "first-revision", 0, signal), "done");
+  for (const revision of [500, 900, 900, 700])
+    assert.equal(await admin.raiseRevision(endpoint, revision, signal), "done");
+  using client = member.client();
+  assert.equal((await client.kv.put("k", "")).header?.revision, 901);
 });

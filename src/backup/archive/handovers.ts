@@ -4,9 +4,11 @@
  */
 
 import { quoinpb } from "../../proto/index.ts";
+import { cachedReads } from "../catalog/record-cache.ts";
 import { absentOr, count, is, type Shape, text, wrongField } from "../catalog/shapes.ts";
 import { isOf } from "../errors.ts";
 import { archivePrefix } from "../object-keys.ts";
+import type { StoredObject } from "../types.ts";
 import { encodeJson, readFields } from "./history-record.ts";
 import type { ArchivePlace } from "./names.ts";
 
@@ -28,6 +30,8 @@ export interface HandoverNote {
   readonly forcedBump?: number;
   /** Orders the takeovers of a pair. See `nextTurn`. */
   readonly turn?: number;
+  /** The number of the claim that was made for this outcome. */
+  readonly claim?: number;
   /** In place of `history`: the ID of the cluster whose writes the user has given up. */
   readonly abandons?: string;
 }
@@ -38,6 +42,7 @@ const shape: Shape = {
   ...{ history: absentOr(text), index: absentOr(count), revision: absentOr(count) },
   ...{ standby: absentOr(text), folder: absentOr(text), forcedBump: absentOr(count) },
   ...{ turn: absentOr(count), abandons: absentOr(text) },
+  claim: absentOr(count),
 };
 /** How many outcomes are read at once. Outside a pair, only that many of the last ones count. */
 const outcomesMax = 16;
@@ -89,15 +94,23 @@ export async function takeoverOf(
   return outcome?.says === "Taken" && outcome.history === state.history ? outcome : undefined;
 }
 
-/** The IDs that have an object for this step, the newest first. */
-async function idsWith(place: ArchivePlace, step: HandoverStep): Promise<string[]> {
+type HandoverObject = StoredObject & { readonly id: string };
+
+/** The newest first. */
+async function objectsOf(place: ArchivePlace, step: HandoverStep): Promise<HandoverObject[]> {
   const folder = folderOf(place.prefix);
   const objects = await Array.fromAsync(place.destination.list(folder));
   const pattern = new RegExp(`^([\\w.-]+)\\.${step}\\.json$`);
   return objects
     .sort((a, b) => b.modifiedMs - a.modifiedMs)
-    .flatMap(({ key }) => pattern.exec(key.slice(folder.length))?.[1] ?? []);
+    .flatMap((object) => {
+      const [, id] = pattern.exec(object.key.slice(folder.length)) ?? [];
+      return id === undefined ? [] : { ...object, id };
+    });
 }
+
+const idsWith = async (place: ArchivePlace, step: HandoverStep): Promise<string[]> =>
+  (await objectsOf(place, step)).map(({ id }) => id);
 
 /** The handovers of a name that a standby has answered, and that have no outcome. */
 export async function openHandovers(place: ArchivePlace): Promise<string[]> {
@@ -108,6 +121,21 @@ export async function openHandovers(place: ArchivePlace): Promise<string[]> {
 /** Outcomes are never deleted, so their number orders the takeovers of a pair without a clock. */
 export async function nextTurn(sides: readonly ArchivePlace[]): Promise<number> {
   return (await Promise.all(sides.map((it) => idsWith(it, "outcome")))).flat().length + 1;
+}
+
+/** All outcomes of a name, by ID. One listing, and a read of each that this process has not seen. */
+export async function readOutcomes(place: ArchivePlace): Promise<Map<string, HandoverNote>> {
+  const listed = await objectsOf(place, "outcome");
+  const keys = new Set(listed.map(({ key }) => key));
+  const cached = cachedReads<HandoverNote>(place.destination, folderOf(place.prefix), keys);
+  const read = async (object: HandoverObject): Promise<[string, HandoverNote][]> => {
+    const outcome = await cached(object, () => readHandover(place, object.id, "outcome"));
+    return outcome ? [[object.id, outcome]] : [];
+  };
+  const found: [string, HandoverNote][][] = [];
+  while (listed.length > 0)
+    found.push(...(await Promise.all(listed.splice(0, outcomesMax).map(read))));
+  return new Map(found.flat());
 }
 
 /** The last handovers of a name that a standby has taken. */
@@ -124,18 +152,16 @@ export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]
  * It names no history, so it ends no cluster.
  */
 export async function pairTakeovers(place: ArchivePlace, other: string): Promise<HandoverNote[]> {
-  const read = async (id: string): Promise<HandoverNote[]> => {
-    const outcome = await readHandover(place, id, "outcome");
-    if (outcome?.says !== "Damaged") return outcome?.says === "Taken" ? [outcome] : [];
+  const read = async (id: string, outcome: HandoverNote): Promise<HandoverNote[]> => {
+    if (outcome.says !== "Damaged") return outcome.says === "Taken" ? [outcome] : [];
     const [, turn] = /^(?:promoted|chosen)-(\d+)$/.exec(id) ?? [];
     if (turn !== undefined) return [{ ...outcome, standby: other, turn: Number(turn) }];
     const ready = await readHandover(place, id, "ready");
     return ready ? [{ ...outcome, standby: other, revision: ready.revision ?? 0 }] : [];
   };
-  const ids = await idsWith(place, "outcome");
-  const notes: HandoverNote[][] = [];
-  while (ids.length > 0) notes.push(...(await Promise.all(ids.splice(0, outcomesMax).map(read))));
-  return notes.flat();
+  const notes: HandoverNote[] = [];
+  for (const [id, outcome] of await readOutcomes(place)) notes.push(...(await read(id, outcome)));
+  return notes;
 }
 
 /** False for a pair's record of a promotion or of a choice. */

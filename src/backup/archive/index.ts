@@ -1,5 +1,6 @@
 /** The stored log archive (src/backup/archive/DESIGN.md). It loads neither the server nor RocksDB. */
 
+export * from "./claims.ts";
 export {
   type ArchiveBase,
   type ArchiveContents,

@@ -6,6 +6,7 @@ import { readTlsFiles } from "../cluster/choose-member.ts";
 import type { Job } from "../job.ts";
 import { clusterPrefix } from "../object-keys.ts";
 import type { ArchiveOptions } from "../options.ts";
+import { TurnWatch } from "../turns/watch.ts";
 import type { JobReport } from "../types.ts";
 import { limitGarbage } from "./garbage.ts";
 import { LogReader } from "./log-reader.ts";
@@ -36,10 +37,14 @@ export async function runArchiver(
   const onNews = (): void => upkeep.ask();
   const reader = new LogReader(store, o, members, { logger, signal, onNews });
   const successors = new SuccessorWatch();
+  const turns = o.pair && new TurnWatch({ destination, ...o.pair }, o.clusterId);
+  const isOvertaken = (): boolean =>
+    turns?.hasOvertaken === true && successors.found?.cluster === o.pair?.otherSide;
   const status = (): ArchiverStatus =>
     statusOf(reader, upkeep, members.clocks, {
       unproven: unprovenOf(o, job),
-      successor: successors.found,
+      successor: isOvertaken() ? undefined : successors.found,
+      turn: turns?.newest,
     });
   try {
     // A read of the storage that hangs must not delay the last segment.
@@ -49,6 +54,7 @@ export async function runArchiver(
       following,
       upkeep.run(reader, members),
       successors.run(store, o, reader, job),
+      ...(turns ? [turns.run(job)] : []),
       logStatus(status, job, o.intervalMs),
     ]);
     await Promise.race([reader.linger(), following.catch(() => undefined)]);

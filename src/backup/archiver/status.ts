@@ -43,7 +43,7 @@ export function statusOf(
   reader: LogReader,
   upkeep: Upkeep,
   clocks: Clocks,
-  { unproven, successor }: { [K in "unproven" | "successor"]: ArchiverStatus[K] },
+  { unproven, successor, turn }: { [K in "unproven" | "successor" | "turn"]: ArchiverStatus[K] },
 ): ArchiverStatus {
   const { writer } = reader;
   const problem = archivingProblem(reader);
@@ -66,6 +66,7 @@ export function statusOf(
     ...(proofProblem && { proofProblem }),
     ...(unproven && { unproven }),
     ...(successor && !reader.isHandedOver && { successor }),
+    ...(turn && { turn }),
     ...(upkeepProblem && { upkeepProblem: upkeepProblem.slice(0, problemLengthMax) }),
   };
 }
@@ -80,8 +81,16 @@ export async function logStatus(
   let last = { gist: "", at: 0 };
   for (; !signal.aborted; await rest(pauseMs.min, signal)) {
     const status = read();
-    const { state, problem, history, upkeepProblem, proofProblem, successor } = status;
-    const gist = JSON.stringify([state, problem, history, upkeepProblem, proofProblem, successor]);
+    const { state, problem, history, upkeepProblem, proofProblem, successor, turn } = status;
+    const gist = JSON.stringify([
+      state,
+      problem,
+      history,
+      upkeepProblem,
+      proofProblem,
+      successor,
+      turn,
+    ]);
     // Rounds to the nearest pause, so that a timer that fires early does not delay the line.
     const isDue = performance.now() - last.at + pauseMs.min / 2 >= everyMs;
     if (gist === last.gist && !isDue) continue;

@@ -204,6 +204,25 @@ export const backupCommands = {
       ...handoverFlags,
     ],
   },
+  claim: {
+    use: "claim URL --cluster NS/NAME --other-side NS/NAME --id ID --token TOKEN",
+    short: "Claim the next turn of a pair. Only the operator runs this",
+    hidden: true,
+    flags: [
+      flag("--cluster=NS/NAME", "the side that claims"),
+      flag("--other-side=NS/NAME", "the other side of the pair"),
+      flag("--id=ID", "the same for every attempt of this claim"),
+      flag("--token=TOKEN", "the members' initial-cluster token"),
+      flag("--cluster-id=HEX", "the cluster that this side has run so far"),
+      flag("--revision=N", "the members' present revision"),
+      flag("--bump-revision=N", "begin this far beyond earlier turns (default 0)"),
+      flag("--after=N", "follow turn N of either side, and no later one"),
+      flag("--adopted", "do not follow a claim with another token"),
+      flag("--force", "follow any turn, unless this claim has been overtaken"),
+      resultFormat,
+      ...storageFlags,
+    ],
+  },
   newest: {
     use: "newest URL",
     short: "Find the backup and the point that a restore would use",
@@ -293,6 +312,6 @@ export const backupCommands = {
     ],
     flags: [dataDir, endpoints, resultFormat, ...connectionFlags, ...newMemberFlags],
   },
-} satisfies Record<string, Subcommand>;
+} satisfies Record<string, Subcommand & { readonly hidden?: true }>;
 
 export type BackupCommandName = keyof typeof backupCommands;

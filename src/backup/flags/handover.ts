@@ -1,12 +1,12 @@
-/** The flags of `hand-over`, of `reopen`, and of the look-up of a pair. */
+/** The flags of `hand-over`, of `reopen`, and of a pair's look-up and claim. */
 
 import { quoted } from "../../lib/text/quoted.ts";
 import { handoverIdPattern } from "../archive-types.ts";
-import type { HandOverOptions, PairQuestion, ReopenOptions } from "../options.ts";
+import type { ClaimOptions, HandOverOptions, PairQuestion, ReopenOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
-import { choiceOf, named, optional } from "./recurring.ts";
+import { choiceOf, claimantOf, named, optional, pairNamesOf } from "./recurring.ts";
 import { defaultBump } from "./restoring.ts";
-import { sourceClusterOf } from "./storing.ts";
+import { clusterIdOf, sourceClusterOf } from "./storing.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
 function handoverOf(flags: FlagValues, env: Variables): Omit<HandOverOptions, "kind" | "standby"> {
@@ -31,6 +31,7 @@ export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions 
   ...handoverOf(flags, env),
   namesCluster: !flags.lacks("cluster"),
   ...(flags.has("if-voided") && { ifVoided: true }),
+  ...optional("pair", reopeningPairOf(flags, env)),
   // With 0, the cluster would go on at the very revision of a standby that was promoted by force.
   revisionBump: flags.count("bump-revision") || defaultBump,
 });
@@ -42,5 +43,28 @@ export function pairQuestionOf(flags: FlagValues): PairQuestion | undefined {
     other: named("other-side", other),
     ...optional("keep", flags.oneOf("keep", ["own", "other"])),
     mayBegin: flags.has("may-begin"),
+  };
+}
+
+function reopeningPairOf(flags: FlagValues, env: Variables): ReopenOptions["pair"] {
+  const names = pairNamesOf(flags, env);
+  const claimant = claimantOf(env);
+  return names && claimant && { ...names, ...claimant };
+}
+
+export function claimOptions(flags: FlagValues): ClaimOptions {
+  for (const flag of ["cluster", "other-side"]) named(flag, flags.required(flag));
+  return {
+    kind: "claim",
+    side: flags.required("cluster"),
+    otherSide: flags.required("other-side"),
+    id: flags.required("id"),
+    token: flags.required("token"),
+    ...optional("clusterId", clusterIdOf(flags.get("cluster-id"))),
+    ...optional("revision", flags.count("revision")),
+    bump: flags.count("bump-revision") ?? 0,
+    ...optional("after", flags.count("after")),
+    isAdopted: flags.has("adopted"),
+    isForced: flags.has("force"),
   };
 }

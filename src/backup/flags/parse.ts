@@ -11,7 +11,7 @@ import { type DestinationOptions, destinationFrom } from "../storage/destination
 import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
 import type { Variables } from "../storage/kind.ts";
 import type { BackupCommandName } from "./commands.ts";
-import { handOverOptions, pairQuestionOf, reopenOptions } from "./handover.ts";
+import { claimOptions, handOverOptions, pairQuestionOf, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
@@ -92,6 +92,8 @@ function commandOptions(
       return handOverOptions(flags, env);
     case "reopen":
       return reopenOptions(flags, env);
+    case "claim":
+      return claimOptions(flags);
     case "list": {
       const cluster = flags.get("cluster");
       const output = flags.oneOf("output", ["table", "json"]) ?? "table";

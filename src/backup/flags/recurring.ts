@@ -1,7 +1,15 @@
 /** Flags and variables that several commands have. */
 
+import { pairVariables } from "../archive-types.ts";
 import { assertKey } from "../object-keys.ts";
-import type { BackupChoice, KeyOptions, NamespacedName, SaveOptions } from "../options.ts";
+import type {
+  BackupChoice,
+  Claimant,
+  KeyOptions,
+  NamespacedName,
+  PairNames,
+  SaveOptions,
+} from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
@@ -81,3 +89,14 @@ export const optional = <K extends string, T>(
   key: K,
   value: T | undefined,
 ): { readonly [P in K]?: T } => (value === undefined ? {} : ({ [key]: value } as { [P in K]: T }));
+
+export function pairNamesOf(flags: FlagValues, env: Variables): PairNames | undefined {
+  const otherSide = env[pairVariables.otherSide];
+  return otherSide ? { side: flags.required("cluster"), otherSide } : undefined;
+}
+
+export function claimantOf(env: Variables): Claimant | undefined {
+  const id = env[pairVariables.claim];
+  const token = env[pairVariables.token];
+  return id && token ? { id, token } : undefined;
+}

@@ -9,7 +9,7 @@ import { parseMoment, parseTime, utcText } from "../../lib/text/moment.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import type { PullOptions, RestoreJobOptions, SeedOptions, StandbyOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
-import { choiceOf, intervalOf, optional, sourceOf, userOf } from "./recurring.ts";
+import { choiceOf, claimantOf, intervalOf, optional, sourceOf, userOf } from "./recurring.ts";
 import { sourceClusterOf } from "./storing.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
@@ -39,6 +39,7 @@ export const standbyOptions = (flags: FlagValues, env: Variables): StandbyOption
   promoteFile: flags.required("promote-file"),
   ...optional("history", archiveTargetOf(flags, env)?.history),
   ...optional("side", flags.get("other-side")),
+  ...optional("claimant", claimantOf(env)),
 });
 
 function quotaOf(env: Variables): number | undefined {

@@ -19,6 +19,7 @@ import {
   keysOf,
   named,
   optional,
+  pairNamesOf,
   scratchDirOf,
   userOf,
 } from "./recurring.ts";
@@ -142,7 +143,14 @@ export function archiveOptions(
   ]);
   // A base gets a --schedule in place of an empty one, and must still delete nothing.
   if (save.deletesNothing) saveArgs.push("--sweep-after=");
-  return { ...save, kind: "archive", intervalMs, windowMs, saveArgs };
+  return {
+    ...save,
+    kind: "archive",
+    intervalMs,
+    windowMs,
+    saveArgs,
+    ...optional("pair", pairNamesOf(flags, env)),
+  };
 }
 
 /** A command line of version 0.3 and before has endpoints and no URL. It has never read etcdctl's variables. */
@@ -193,7 +201,7 @@ function tlsFiles(flags: FlagValues): Pick<SaveOptions, "tls"> {
   return { tls: { ...files, ...optional("keyFile", keyFile) } };
 }
 
-function clusterIdOf(text: string | undefined): bigint | undefined {
+export function clusterIdOf(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined;
   if (/^[0-9a-f]{1,16}$/.test(text)) return BigInt(`0x${text}`);
   throw invalid(`set --cluster-id to hexadecimal digits; it is ${JSON.stringify(text)}`);

@@ -12,5 +12,6 @@ export * from "./parents.ts";
 export * from "./selection.ts";
 export * from "./states.ts";
 export * from "./successors.ts";
+export * from "./turn-order.ts";
 export * from "./turns.ts";
 export type * from "./types.ts";

@@ -20,6 +20,8 @@ export interface StoredSide {
   readonly name: string;
   readonly stored: readonly StoredByCluster[];
   readonly takeovers: readonly HandoverNote[];
+  /** It has claimed a turn after all takeovers of either side. */
+  readonly isLastClaimant?: boolean;
 }
 
 /** The last cluster that has stored under a side's name. */
@@ -94,11 +96,16 @@ export function openClusterOf(
 /** The sides that may have served last. None if nothing is stored, and two if only the user can tell. */
 export function holdersAmong(sides: readonly StoredSide[]): string[] {
   const open = sides.flatMap((it) => openClusterOf(it, sides)?.side ?? []);
+  const latest = latestOf(sides.flatMap(({ takeovers }) => takeovers));
   // The last taker may serve before it stores. A source that had closed for it goes on only by consent.
-  const takers = latestOf(sides.flatMap(({ takeovers }) => takeovers))
+  const byOutcomes = latest
     .filter((it) => open.length === 0 || !hasClosedSource(it))
     .map(({ standby }) => standby ?? "");
   const names = sides.map(({ name }) => name);
+  const claimant = sides.find((it) => it.isLastClaimant);
+  // A standby outside the pair claims nothing, and a damaged outcome may be the later one.
+  const isUnclear = latest.some(({ says, turn }) => says === "Damaged" || turn === undefined);
+  const takers = claimant ? [claimant.name, ...(isUnclear ? byOutcomes : [])] : byOutcomes;
   const hasStranger = takers.some((it) => !names.includes(it));
   return names.filter((it) => hasStranger || open.includes(it) || takers.includes(it));
 }

@@ -1,7 +1,12 @@
 /** `quoin backup standby`: follows the archive until it is promoted (src/backup/archive/DESIGN.md#standby). */
 
 import { utcText } from "../../lib/text/moment.ts";
-import { type ReachedPoint, type StandbyStatus, standbyStatusMessage } from "../archive-types.ts";
+import {
+  type ClaimedTurn,
+  type ReachedPoint,
+  type StandbyStatus,
+  standbyStatusMessage,
+} from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { graphOf, isLater } from "../graph/index.ts";
 import { throwIfInterrupted } from "../interruption.ts";
@@ -9,6 +14,7 @@ import { type Job, uriOf } from "../job.ts";
 import { findRelatives, type Relatives } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { StandbyOptions } from "../options.ts";
+import { bumpFor, highestIn } from "../restore/bump.ts";
 import { earlierRestore, lockOut, type RestoreMachine } from "../restore/member.ts";
 import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay/finish.ts";
 import { asArchiveError } from "../restore/replay/open.ts";
@@ -62,7 +68,8 @@ export async function standby(
   const run = new StandbyRun(o, job, replica, file, fitness);
   const timer = setInterval(() => run.logStatus(), Math.min(Math.max(o.intervalMs, 2000), 10_000));
   try {
-    return promoted(await finishMember(o, await run.untilPromoted(), job, machine));
+    const report = await finishMember(o, await run.untilPromoted(), job, machine);
+    return promoted({ ...report, ...(run.claimed && { claimed: run.claimed }) });
   } catch (error) {
     throw asArchiveError(error, job.signal);
   } finally {
@@ -121,7 +128,11 @@ class StandbyRun {
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#missedWrites = new MissedWrites(this.#view);
     this.#follower = new Follower(job, this.#view, replica, file, o.history);
-    this.#takeover = new Takeover(this.#view, replica, fitness, o);
+    this.#takeover = new Takeover(this.#view, replica, fitness, o, job.nowMs);
+  }
+
+  get claimed(): ClaimedTurn | undefined {
+    return this.#takeover.claimed;
   }
 
   async untilPromoted(): Promise<ReplayedData> {
@@ -172,10 +183,35 @@ class StandbyRun {
 
   /** One round. Resolves to the notes for the report if the promotion goes ahead. */
   async #round(lookedAt: number): Promise<readonly string[] | undefined> {
-    const decision = await this.#decide(lookedAt);
+    const decision = await this.#withClaim(await this.#decide(lookedAt));
     if (decision.kind === "Exit") throw decision.problem;
     if ("problem" in decision) this.#problem = decision.problem.message;
     return decision.kind === "Promote" ? decision.notes : undefined;
+  }
+
+  /** A promotion in a pair needs the next turn. Only Force goes on without it. */
+  async #withClaim(decision: Decision): Promise<Decision> {
+    const { held } = this.#replica;
+    const needsClaim = this.#o.claimant !== undefined && this.#takeover.won === undefined;
+    if (decision.kind !== "Promote" || !held || !needsClaim || this.#isStorageFailing)
+      return decision;
+    try {
+      this.#relatives ??= await this.#findRelatives();
+      const stored = [this.#view.catalog, ...this.#relatives.found.map((it) => it.contents)];
+      const { revision } = held.replay.position;
+      const { revisionBump } = bumpFor(this.#o, revision, highestIn(stored));
+      await this.#takeover.claimPromotion(
+        held,
+        revision + revisionBump,
+        this.#file.asked === "Force",
+      );
+      return decision;
+    } catch (error) {
+      throwIfInterrupted(this.#job.signal);
+      if (!(error instanceof BackupError)) throw error;
+      const goesOn = this.#file.asked === "Force" && error.code !== "TurnTaken";
+      return goesOn ? decision : { kind: "Wait", problem: error };
+    }
   }
 
   async #decide(lookedAt: number): Promise<Decision> {

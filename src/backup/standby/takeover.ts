@@ -11,9 +11,11 @@ import {
   readHandover,
   takerOf,
 } from "../archive/index.ts";
-import { anyHandover, type HandoverResult } from "../archive-types.ts";
+import { anyHandover, type ClaimedTurn, type HandoverResult } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
+import { nameOf } from "../graph/index.ts";
 import type { StandbyOptions } from "../options.ts";
+import { type ReplayedSource, StandbyClaims } from "../turns/standby.ts";
 import type { Fitness } from "./fitness.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
@@ -38,6 +40,7 @@ export class Takeover {
   readonly #forcedBump: number;
   /** Its own name, if it is one side of a pair. */
   readonly #side: string | undefined;
+  readonly #claims: StandbyClaims | undefined;
   /** The last handover of the pair that was seen to be void. */
   #voided = "";
   /** The ID and the entry for which the storage has shown no obstacle. */
@@ -47,17 +50,32 @@ export class Takeover {
   #changed = { index: 0, at: 0 };
   /** Set once this standby, and no other, may serve. */
   won: HandoverResult | undefined;
+  /** The turn that it has claimed for a takeover or a promotion. */
+  claimed: ClaimedTurn | undefined;
   /** The ID of the handover that this standby was fit to take at the last look. */
   fitFor: string | undefined;
   /** Why this standby must not be promoted without force. Set only if its source has closed for a handover. */
   obstacle: string | undefined;
 
-  constructor(view: ArchiveView, replica: Replica, fitness: Fitness, o: StandbyOptions) {
+  constructor(
+    view: ArchiveView,
+    replica: Replica,
+    fitness: Fitness,
+    o: StandbyOptions,
+    nowMs: () => number,
+  ) {
     this.#view = view;
     this.#replica = replica;
     this.#fitness = fitness;
     this.#forcedBump = o.revisionBump;
     this.#side = o.side;
+    if (o.side === undefined || o.claimant === undefined) return;
+    const pair = {
+      destination: view.store.destination,
+      side: o.side,
+      otherSide: nameOf(view.store),
+    };
+    this.#claims = new StandbyClaims(pair, o.claimant, nowMs);
   }
 
   /**
@@ -126,6 +144,7 @@ export class Takeover {
       if (!isFit) return false;
       // The source closes on this answer, and its clients would wait for a long listing.
       this.#view.known.postpone(announcementMs);
+      await this.#claims?.prepare();
       const ready = await this.#claim(held, "ready", { says: "Ready", standby: wish.standby });
       if (ready.folder !== held.note.folder) throw reserved(id);
     }
@@ -142,13 +161,29 @@ export class Takeover {
       const outcome = await readHandover(this.#view.store, id, "outcome");
       throw outcome === undefined ? reserved(id) : over(id, outcome);
     }
+    const [claimed, turn] = await Promise.all([this.#claimTakeover(held, id), this.#turn()]);
     const outcome = await this.#claim(held, "outcome", {
       says: "Taken",
       standby,
-      ...(await this.#turn()),
+      ...turn,
+      ...(claimed && { claim: claimed.number }),
     });
     if (outcome.folder !== held.note.folder) throw over(id, outcome);
+    this.claimed = claimed;
     return true;
+  }
+
+  async #claimTakeover(held: HeldState, id: string): Promise<ClaimedTurn | undefined> {
+    if (this.#claims === undefined) return undefined;
+    const claimed = await this.#claims.takeOver(id, sourceOf(held));
+    if (claimed !== undefined) return claimed;
+    throw over(id, await claimHandover(this.#view.store, id, "outcome", { says: "Voided" }));
+  }
+
+  /** `revision` includes the bump. Rejects with BackupError. */
+  async claimPromotion(held: HeldState, revision: number, isForced: boolean): Promise<void> {
+    const start = { revision, bump: this.#forcedBump };
+    this.claimed = await this.#claims?.promote(sourceOf(held), start, isForced);
   }
 
   /** Two storages could not agree on one outcome, so only the one with the named history counts. */
@@ -194,6 +229,7 @@ export class Takeover {
       await claimHandover(this.#view.store, `promoted-${note.turn}`, "outcome", {
         says: "Taken",
         ...note,
+        ...(this.claimed && { claim: this.claimed.number }),
       });
       return "";
     } catch (error) {
@@ -223,6 +259,11 @@ export class Takeover {
     });
   }
 }
+
+const sourceOf = ({ note, replay }: HeldState): ReplayedSource => ({
+  sourceHistory: note.history,
+  sourceRevision: replay.position.revision,
+});
 
 function over(id: string, outcome: HandoverNote): BackupError {
   const how = {

@@ -14,20 +14,19 @@ import {
 import { type HandoverResult, handoverStatusMessage } from "../archive-types.ts";
 import { BackupError, isRefusedListing } from "../errors.ts";
 import { defaultBump } from "../flags/restoring.ts";
-import { throwIfInterrupted } from "../interruption.ts";
+import type { PairTurn } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { findRelatives, inGroups, namesIn } from "../look-up/relatives.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { ReopenOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import { highestIn } from "../restore/bump.ts";
+import { orFailure } from "../storage/patience.ts";
+import { claimTurn, takenText } from "../turns/claim.ts";
 import type { JobReport } from "../types.ts";
-import { rest } from "../wake.ts";
 import { closedForAnother, type HandoverRecord, withRecord } from "./record.ts";
 
 const { REOPENED } = quoinpb.HandoverPhase;
-/** A storage retries for minutes, and clients are waiting. */
-const patienceMs = 30_000;
 
 /** It may be killed, and run again. */
 export function reopen(o: ReopenOptions, job: Job): Promise<JobReport> {
@@ -93,7 +92,7 @@ async function attempt(o: ReopenOptions, job: Job, record: HandoverRecord): Prom
     if (known === "Taken") return report({ outcome: known, revision: state.revision }, message);
     throw new BackupError("DestinationFailed", message, true);
   }
-  const bump = await bumpOf(o, voiding, state, job);
+  const bump = await claimBump(o, voiding, state, job);
   const { revision } = await record.change(state, { phase: REOPENED }, bump);
   return report(
     { outcome: known, revision, bumped: true },
@@ -110,7 +109,7 @@ async function voidIn(
   state: quoinpb.Handover,
 ): Promise<Voiding> {
   const given = storeOf(o, job);
-  const place = await orFailure(findPlace(o, given, record, state), job);
+  const place = await orFailure(findPlace(o, given, record, state), job.signal);
   if (place instanceof BackupError) {
     // The storage's own advice is meant for a save, and says that nothing has changed.
     const missing = new BackupError(place.code, `${job.destination.uri} does not exist.`);
@@ -121,7 +120,7 @@ async function voidIn(
     return { place: given, outcome: new BackupError("ArtifactMissing", problem) };
   }
   const claim = claimHandover(place, o.id, "outcome", { says: "Voided" });
-  return { place, outcome: await orFailure(claim, job) };
+  return { place, outcome: await orFailure(claim, job.signal) };
 }
 
 /** Several clusters may use one ID, so the history that the record names decides. */
@@ -169,44 +168,50 @@ function riskOf(state: quoinpb.Handover, outcome: Voiding["outcome"]): string {
   return `The handover is void in this storage, but ${standby} may have taken over through a replica of the storage, or by force.`;
 }
 
-/** The bump leads beyond every stored revision, and beyond what a forced promotion adds to that. */
-async function bumpOf(
-  { id, revisionBump }: ReopenOptions,
+/**
+ * The bump leads beyond every stored revision, and beyond what a forced promotion adds to that.
+ * A side of a pair claims its turn with it. Only a consent goes on without that turn.
+ */
+async function claimBump(
+  o: ReopenOptions,
   { place, outcome }: Voiding,
   { revision }: quoinpb.Handover,
   job: Job,
 ): Promise<number> {
+  const { id, revisionBump } = o;
   let highest = revision;
   let forcedBump = defaultBump;
   const count = (note: HandoverNote | undefined): void => {
     forcedBump = Math.max(forcedBump, note?.forcedBump ?? 0);
   };
   if (!(outcome instanceof BackupError)) count(outcome);
+  const firstRevision = (): number => highest + forcedBump + revisionBump;
   // What was read before a failure still counts.
-  const look = async (): Promise<void> => {
+  const look = async (): Promise<number> => {
     count(await readHandover(place, id, "ready"));
     const catalog = await readArchive(place);
     highest = Math.max(highest, highestIn([catalog]));
     const { found } = await findRelatives(place, catalog);
     highest = Math.max(highest, highestIn(found.map(({ contents }) => contents)));
+    return await claimReopening(o, firstRevision(), job);
   };
-  await orFailure(look(), job);
-  return highest - revision + forcedBump + revisionBump;
+  const claimed = await orFailure(look(), job.signal);
+  if (!(claimed instanceof BackupError)) return claimed - revision;
+  if (o.pair === undefined || !o.ifVoided) return firstRevision() - revision;
+  throw new BackupError("DestinationFailed", `The cluster stays closed. ${claimed.message}`, true);
 }
 
-/** Resolves to the error if the storage fails or is silent. */
-async function orFailure<T>(work: Promise<T>, { signal }: Job): Promise<T | BackupError> {
-  const answered = new AbortController();
-  const silence = rest(patienceMs, answered.signal).then(
-    () => new BackupError("DestinationUnreachable", "the storage does not answer."),
-  );
-  try {
-    return await Promise.race([work, silence]);
-  } catch (error) {
-    throwIfInterrupted(signal);
-    if (error instanceof BackupError) return error;
-    throw error;
-  } finally {
-    answered.abort();
-  }
+/** Resolves to the revision with which the cluster goes on. Rejects with TurnTaken. */
+export async function claimReopening(
+  { pair, ifVoided, revisionBump: bump }: ReopenOptions,
+  revision: number,
+  { destination, nowMs }: Job,
+): Promise<number> {
+  if (pair === undefined) return revision;
+  const { side, otherSide, ...claimant } = pair;
+  const mayFollow = (newest: PairTurn): boolean => !ifVoided || newest.side === side;
+  const request = { ...claimant, revision, bump, mayFollow };
+  const result = await claimTurn({ destination, side, otherSide }, request, nowMs);
+  if (!result.isHeld) throw new BackupError("TurnTaken", takenText(result.turns));
+  return Math.max(revision, result.claimed.revision ?? 0);
 }

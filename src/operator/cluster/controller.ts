@@ -115,11 +115,12 @@ export class ClusterController implements KindController<EtcdCluster> {
     }
     if (object.kind === resources.etcdBackupSchedules.kind) {
       const [now, old] = [object as EtcdBackupSchedule, before as EtcdBackupSchedule | undefined];
-      // An archiver's report comes every few seconds, and a cluster waits only for its successor.
+      // An archiver's report comes every few seconds, and a cluster waits only for its successor and its turn.
       const isReport =
         old !== undefined &&
         !isDeepStrictEqual(now.status?.archive, old.status?.archive) &&
         isDeepStrictEqual(now.status?.archive?.successor, old.status?.archive?.successor) &&
+        isDeepStrictEqual(now.status?.archive?.turn, old.status?.archive?.turn) &&
         isSameButArchive(now.status, old.status);
       return isReport ? [] : [now.spec.clusterRef.name];
     }

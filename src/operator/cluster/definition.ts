@@ -76,8 +76,8 @@ export async function droppedFields(
   signal: AbortSignal,
 ): Promise<string[]> {
   // The volumes keep past restores too, so those fields never have to hold up a recovery.
-  // Without ancestors, retention only keeps more backups.
-  const { restores: _r, failedRestores: _f, ancestors: _a, ...needed } = set;
+  // Without ancestors, retention only keeps more backups. Without `turn`, a side never closes by itself.
+  const { restores: _r, failedRestores: _f, ancestors: _a, turn: _t, ...needed } = set;
   const fields = Object.keys(withLatch({}, needed));
   if (fields.length === 0) return [];
   const tried = { ...cluster, status: withLatch(cluster.status ?? {}, set) };

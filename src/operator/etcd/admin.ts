@@ -197,6 +197,8 @@ export interface EtcdAdmin {
   moveLeader(endpoint: string, id: string, signal: AbortSignal): Promise<void>;
   /** Linearizable. Members that are too old for a handover have none. */
   handover(endpoint: string, signal: AbortSignal): Promise<HandoverRecord>;
+  /** Bumps the revision to at least this one. It may leave the cluster closed, and is then to be repeated. */
+  raiseRevision(endpoint: string, revision: number, signal: AbortSignal): Promise<ChangeResult>;
   /** Closes the cluster for no standby. "notYet": the record's index is not `after`, or a member is too old or down. */
   closeCluster(
     endpoint: string,

@@ -174,6 +174,31 @@ export class ClientAdmin implements EtcdAdmin {
     return await settle(close(), []);
   }
 
+  async raiseRevision(
+    endpoint: string,
+    revision: number,
+    signal: AbortSignal,
+  ): Promise<ChangeResult> {
+    const archive = new ArchiveClient(this.#client(endpoint));
+    const call = async (request: Partial<quoinpb.HandoverRequest>): Promise<quoinpb.Handover> =>
+      (await archive.handover(endpoint, request, { signal, timeoutMs })).handover ??
+      quoinpb.newHandover();
+    // A running cluster takes a bump only when it reopens.
+    const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
+    const id = "first-revision";
+    const raise = async (): Promise<void> => {
+      const found = await call({});
+      const closed =
+        found.phase === CLOSED
+          ? found
+          : await call({ set: quoinpb.newHandover({ phase: CLOSED, id }), after: found.index });
+      if (closed.id !== id) throw new Error(`the cluster is closed for handover ${closed.id}`);
+      const revisionBump = Math.max(0, revision - closed.revision);
+      await call({ set: { ...closed, phase: REOPENED }, after: closed.index, revisionBump });
+    };
+    return await settle(raise(), []);
+  }
+
   async quotas(endpoint: string, signal: AbortSignal): Promise<QuotaList | "unsupported"> {
     try {
       const { isOn, rules } = await new QuotasClient(this.#client(endpoint)).list(

@@ -90,9 +90,9 @@ export function lastReopening(cluster: WithHandover): number | undefined {
 /** Whether the cluster has reopened since the last write that its successor has. Its clients were then meant to stay. */
 export function hasReopenedSince(
   cluster: WithHandover,
-  successor: { readonly revision: number },
+  successor: { readonly revision: number; readonly turn?: number },
 ): boolean {
-  return successor.revision < (lastReopening(cluster) ?? 0);
+  return successor.turn === undefined && successor.revision < (lastReopening(cluster) ?? 0);
 }
 
 /** The cluster is closed, or may be closed at any moment. */

@@ -25,3 +25,4 @@ export * from "./restore-request.ts";
 export * from "./services.ts";
 export * from "./step-fields.ts";
 export * from "./tls.ts";
+export * from "./turns.ts";

@@ -23,6 +23,21 @@ export interface PairStatus {
   readonly yields?: boolean;
   /** This standby was seen without `standby.promote`, so that field is not left over. */
   readonly heedsPromote?: boolean;
+  /** The highest turn that the look-up saw when it chose the data. */
+  readonly lastTurn?: number;
+}
+
+/** This side's last claim. Without `number`, it has yet to be made or read. */
+export interface ClusterTurn {
+  /** The claim's ID. */
+  readonly claim: string;
+  readonly number?: number;
+  /** See `turnScope`. */
+  readonly scope?: string;
+  /** When the operator last saw the claim succeed (RFC 3339). */
+  readonly confirmedAt?: string;
+  /** The members serve by a consent, so the claim may follow any turn. */
+  readonly forced?: boolean;
 }
 
 /**
@@ -37,6 +52,7 @@ interface PairSide extends Pick<KubeObject, "metadata"> {
   readonly status?: {
     readonly clusterToken?: string;
     readonly clusterID?: string;
+    readonly seed?: string;
     readonly handover?: ClusterHandover;
   };
 }
@@ -45,7 +61,8 @@ interface PairSide extends Pick<KubeObject, "metadata"> {
 export function consentFor(action: PairAction, { status }: PairSide): string {
   if (action === "reopen") return `${action}-${status?.handover?.id}`;
   // A side keeps its token from its look-up until it has served, and must not give up those later writes.
-  const stage = action === "follow" && status?.clusterID === undefined ? "-start" : "";
+  const start = status?.seed === undefined ? "-adopted" : "-start";
+  const stage = action === "follow" && status?.clusterID === undefined ? start : "";
   return `${action}-${status?.clusterToken?.slice(0, 8)}${stage}`;
 }
 
@@ -61,8 +78,12 @@ export const isPrimary = (cluster: PairSide): boolean =>
   cluster.spec.pair?.primary === sideOf(cluster);
 
 /** Ends a sentence of advice. A side that serves and is not the primary would hand over at the next chance. */
-export function howToConsent(action: PairAction, cluster: PairSide): string {
+export function howToConsent(
+  action: PairAction,
+  cluster: PairSide,
+  value = consentFor(action, cluster),
+): string {
   const primary = action === "follow" ? otherSideOf(cluster) : sideOf(cluster);
   const also = cluster.spec.pair?.primary === primary ? "" : ` and spec.pair.primary to ${primary}`;
-  return `set spec.pair.consent to ${consentFor(action, cluster)}${also}`;
+  return `set spec.pair.consent to ${value}${also}`;
 }

@@ -1,12 +1,13 @@
 /** Derives from the two clusters how far a switchover has come. The command keeps no other state. */
 
-import type { Successor } from "../../backup/index.ts";
 import {
   conditionOf,
   type EtcdCluster,
   isClosed,
   isFinal,
   isStandby,
+  type KnownSuccessor,
+  reportedSuccessor,
   usedTakeOver,
 } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
@@ -71,9 +72,9 @@ export function openId(sides: SwitchSides): string | undefined {
 export const supersededAt = (sides: SwitchSides): number | undefined =>
   successorOf(sides)?.revision;
 
-export function successorOf({ from, to }: SwitchSides): Successor | undefined {
+export function successorOf({ from, to }: SwitchSides): KnownSuccessor | undefined {
   if (!isSuperseded(from.cluster)) return undefined;
-  const successors = from.schedules.map(({ status }) => status?.archive?.successor);
+  const successors = from.schedules.map((schedule) => reportedSuccessor(from.cluster, schedule));
   return successors.find((it) => it?.cluster === to.path);
 }
 

@@ -162,7 +162,11 @@ function heading(sides: SwitchSides, stage: SwitchStage): string {
   const { from, to } = sides;
   const revision = isBefore(stage, "turning") ? supersededAt(sides) : undefined;
   if (revision === undefined) return `Switchover from ${from.title} to ${to.title}\n`;
-  return `${to.title} was promoted without a handover. It lacks the writes of ${from.title} after revision ${revision}, which only a restore can bring back.\n`;
+  const lack =
+    revision > 0
+      ? `lacks the writes of ${from.title} after revision ${revision}`
+      : `may lack all writes of ${from.title}`;
+  return `${to.title} was promoted without a handover. It ${lack}, which only a restore can bring back.\n`;
 }
 
 const outcome = ({ from, to }: SwitchSides, stage: SwitchStage): string =>

@@ -18,7 +18,9 @@ test("the examples work", async () => {
   await s3.createBucket("etcd-backups");
   await using site = await Site.start(quoin);
   const left = new Set([
-    ...Object.keys(backupCommands).map((it) => `backup ${it}`),
+    ...Object.entries(backupCommands).flatMap(([name, it]) =>
+      "hidden" in it ? [] : `backup ${name}`,
+    ),
     ...Object.keys(lookBackCommands),
   ]);
   let coveredMs = 0;

@@ -1,5 +1,11 @@
 /** Builds the Deployment of spec.continuous. Pure. See ../DESIGN.md#archiver. */
-import { clientFiles, digestOf, inNamespace, labelComponent } from "../../cluster/objects/index.ts";
+import {
+  clientFiles,
+  digestOf,
+  inNamespace,
+  labelComponent,
+  pairEnv,
+} from "../../cluster/objects/index.ts";
 import {
   controllerRef,
   type Deployment,
@@ -7,6 +13,7 @@ import {
   type EtcdCluster,
   isStandby,
   optionsOf,
+  sideOf,
   type V1Affinity,
   type V1PodSpec,
   type V1Toleration,
@@ -105,7 +112,8 @@ function archiverPod({ schedule, cluster, chosen, defaultImage }: ArchiverOrder)
     `--interval=${intervalSeconds(schedule)}s`,
     `--window=${archiveWindow(schedule, chosen)}`,
   ];
-  const { metadata, spec } = jobPod(order, args, access, componentArchiver, name);
+  const env = [...access.env, ...(mayServePair(schedule, cluster) ? pairEnv(cluster) : [])];
+  const { metadata, spec } = jobPod(order, args, { ...access, env }, componentArchiver, name);
   const pod: V1PodSpec = {
     ...(options.verify === "Restore" ? spec : withoutScratch(spec)),
     restartPolicy: "Always",
@@ -113,6 +121,11 @@ function archiverPod({ schedule, cluster, chosen, defaultImage }: ArchiverOrder)
     ...(destination.pvc && { affinity: besideJobs(cluster) }),
   };
   return { metadata, spec: pod };
+}
+
+function mayServePair({ metadata: { name } }: EtcdBackupSchedule, cluster: EtcdCluster): boolean {
+  const { sides = [], scheduleRef } = cluster.spec.pair ?? {};
+  return sides.includes(sideOf(cluster)) && (scheduleRef?.name ?? name) === name;
 }
 
 /** `kubectl drain` refuses a pod that has an emptyDir, and only a drill needs one. */

@@ -35,6 +35,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     verifiedBaseTime: timeOf(logged["verifiedBaseTime"]),
     gaps: validGaps.length > 0 ? validGaps : undefined,
     proven: provenOf(fieldsOf(proven)),
+    turn: turnOf(fieldsOf(logged["turn"])),
     proofProblem: textOf(proofProblem, textMax),
     unproven: textOf(unproven, wordMax),
     upkeepProblem: textOf(inResourceTerms(textOf(upkeepProblem, textMax) ?? ""), textMax),
@@ -69,6 +70,25 @@ function successorOf({ cluster, history, revision }: Fields): Fields | undefined
   const name = textOf(cluster, textMax);
   if (name === undefined || !Number.isSafeInteger(revision)) return undefined;
   return { cluster: name, history: textOf(history, wordMax), revision };
+}
+
+function turnOf({
+  number,
+  side,
+  claimed,
+  handover,
+  sharedRevision,
+  storing,
+}: Fields): Fields | undefined {
+  if (!Number.isSafeInteger(number)) return undefined;
+  return {
+    number,
+    side: textOf(side, textMax),
+    claimed: claimed === true || undefined,
+    handover: textOf(handover, wordMax),
+    sharedRevision: Number.isSafeInteger(sharedRevision) ? sharedRevision : undefined,
+    storing: storing === true || undefined,
+  };
 }
 
 function provenOf(fields: Fields): Fields | undefined {

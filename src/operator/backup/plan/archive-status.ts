@@ -1,18 +1,22 @@
 /** Builds status.archive from the archiver's report, and its Events. Pure. See ../DESIGN.md#archiver. */
-import type { ArchiverStatus, Gap } from "../../../backup/index.ts";
+import type { ArchiverStatus, Gap, NewestTurn } from "../../../backup/index.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
   type ArchiveStatus,
+  type EtcdBackupSchedule,
+  type EtcdCluster,
   isHandedOver,
   isHibernatedOrWaking,
   isStandby,
+  lostTurn,
 } from "../../types/index.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import type { BackupNotice } from "./types.ts";
 
 /** Undefined without spec.continuous, and before the first report. */
 export function archiveStatus(o: ObservedSchedule): ArchiveStatus | undefined {
-  const known = o.schedule.spec.continuous && withKill(withSuccessor(lastKnown(o), o), o);
+  const known =
+    o.schedule.spec.continuous && withKill(withTurn(withSuccessor(lastKnown(o), o), o), o);
   if (known === undefined || known.completeTime === undefined) return known;
   if (isHibernatedOrWaking(o.cluster) || isHandedOver(o.cluster)) return known;
   const lagSeconds = Math.max(0, Math.round((o.nowMs - msOf(known.completeTime)) / 1000));
@@ -27,6 +31,28 @@ function withSuccessor(
   const { successor: last, ...rest } = known ?? {};
   const successor = isStandby(cluster) ? undefined : (archiver?.pod?.status?.successor ?? last);
   return successor ? { ...rest, successor } : known && rest;
+}
+
+function withTurn(
+  known: ArchiveStatus | undefined,
+  o: ObservedSchedule,
+): ArchiveStatus | undefined {
+  const { turn: _, ...rest } = known ?? {};
+  const turn = reportedTurn(o.schedule, o.cluster, o.archiver?.pod?.status?.turn);
+  return turn ? { ...rest, turn } : known && rest;
+}
+
+/** A lost turn stays known without a report. Only a present report may close a side, or start a claim. */
+export function reportedTurn(
+  schedule: EtcdBackupSchedule,
+  cluster: EtcdCluster | undefined,
+  logged: NewestTurn | undefined,
+): NewestTurn | undefined {
+  if (cluster?.spec.pair === undefined || isStandby(cluster)) return undefined;
+  const lost = logged ? undefined : lostTurn(cluster, schedule);
+  if (lost === undefined) return logged;
+  const { storing: _, ...lasting } = lost;
+  return lasting;
 }
 
 /** Longer than the kubelet's back-off. Shorter than the alert's 30 minutes, so that one kill raises none. */

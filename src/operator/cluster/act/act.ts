@@ -131,6 +131,10 @@ export async function act(
       return patiently(
         c.etcd.closeCluster(leaderEndpoint(observation), step.id, step.after, signal),
       );
+    case "raiseRevision":
+      return patiently(
+        c.etcd.raiseRevision(endpointOf(observation, step.member), step.revision, signal),
+      );
     case "setQuota":
       await c.etcd.setQuota(leaderEndpoint(observation), step.rule, signal);
       return "done";

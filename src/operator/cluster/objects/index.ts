@@ -8,6 +8,8 @@ export * from "./fit.ts";
 export * from "./flags.ts";
 export * from "./import.ts";
 export * from "./jobs/backup-pod.ts";
+export * from "./jobs/claim-job.ts";
+export * from "./jobs/claims.ts";
 export * from "./jobs/handover-job.ts";
 export * from "./jobs/inspect-job.ts";
 export * from "./jobs/look-up-job.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../types/index.ts";
 import { buildClientService, covers } from "./cluster.ts";
 import { digestOf } from "./digest.ts";
-import { clientServiceName, labelComponent, labelMember } from "./names.ts";
+import { clientServiceName, labelComponent, labelMember, labelToken } from "./names.ts";
 
 /** On a Service: the digest of its settings. It shows that a setting was removed from the spec. */
 const annotationSettings = "quoin.dev/service";
@@ -68,12 +68,19 @@ export function selectedMember(service: Service | undefined): string | undefined
   return member === noMember ? undefined : member;
 }
 
-/** Clients must not reach the seed of spec.bootstrap.restore before it is validated. */
-function servedToken({ spec, status = {} }: EtcdCluster): string {
-  const isUnproven = status.seed !== undefined && status.clusterID === undefined;
-  return isUnproven && (spec.pair ?? spec.bootstrap?.restore)
-    ? noMember
-    : (status.clusterToken ?? "");
+/** Whether the Service leads to the present members. That of an orphaned cluster does so before its adoption. */
+export const selectsMembers = ({ status }: EtcdCluster, service: Service | undefined): boolean =>
+  service !== undefined && service.spec?.selector?.[labelToken] === status?.clusterToken;
+
+/** The cluster ID is latched once a restored seed is validated, and once a pair's members hold the turn. Clients must wait for that. */
+function servedToken(cluster: EtcdCluster, live: Service | undefined): string {
+  const { spec, status: { clusterID, clusterToken = "", seed } = {} } = cluster;
+  if (clusterID !== undefined) return clusterToken;
+  const isHeldBack =
+    seed === undefined
+      ? spec.pair && !selectsMembers(cluster, live)
+      : (spec.pair ?? spec.bootstrap?.restore);
+  return isHeldBack ? noMember : clusterToken;
 }
 
 /** `member` is ignored for the client Service. */
@@ -83,7 +90,7 @@ export function buildService(
   live: Service | undefined,
   member: string | undefined,
 ): Service {
-  const base = buildClientService(cluster, servedToken(cluster), live);
+  const base = buildClientService(cluster, servedToken(cluster, live), live);
   if (settings === undefined) return base;
   const { host: _, labels, annotations, nodePort, ...fields } = settings;
   const { ipFamilies = [], loadBalancerSourceRanges = [], ...scalars } = fields;

@@ -19,6 +19,7 @@ import {
 import {
   budgetName,
   causeSick,
+  claimJobName,
   clientServiceName,
   hasTls,
   labelCluster,
@@ -163,7 +164,7 @@ export async function observe(
       ...(await observeSeedAccess(known, endpoints, c)),
       ...requests,
       import: imported,
-      lookUpJob: (await mayLookUp(cluster, c)) ? await observeLookUp(cluster, c) : undefined,
+      ...(await observeStorageJobs(cluster, c)),
       handover: await observeHandover(cluster, present, endpoints, c),
       quotas: await observeQuotas(cluster, present, endpoints, c),
       lastBackup: await observeLastBackup(cluster, c),
@@ -176,16 +177,22 @@ export async function observe(
   };
 }
 
-/** A formed side of a pair looks for its successor. While it is idle, the cache shows that it has no such Job. */
-async function mayLookUp(
+/** A side of a pair claims turns, and looks for its successor. While it is idle, the cache shows that it has no such Job. */
+async function observeStorageJobs(
   cluster: EtcdCluster,
-  { reader, signal }: ObserveContext,
-): Promise<boolean> {
-  const { metadata, spec, status } = cluster;
-  if (status?.clusterID === undefined) return true;
-  if (spec.pair === undefined) return false;
-  const job = reader.get(resources.jobs, metadata.namespace, lookUpJobName(cluster), signal);
-  return (await orUndefined(job)) !== undefined;
+  c: ObserveContext,
+): Promise<Pick<Observed, "lookUpJob" | "claimJob">> {
+  const { metadata, spec, status = {} } = cluster;
+  const ofPair = async (name: string): Promise<Observed["claimJob"]> => {
+    if ((spec.pair ?? status.pair ?? status.turn) === undefined) return undefined;
+    const job = await orUndefined(c.reader.get(resources.jobs, metadata.namespace, name, c.signal));
+    return job && (await observeLookUp(cluster, c, name));
+  };
+  const [lookUpJob, claimJob] = await Promise.all([
+    status.clusterID === undefined ? observeLookUp(cluster, c) : ofPair(lookUpJobName(cluster)),
+    ofPair(claimJobName(cluster)),
+  ]);
+  return { lookUpJob, claimJob };
 }
 
 /** Reads the log of the Job that restores a backup or follows an archive. */

@@ -335,6 +335,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly bootstrapSource?: Resolution;
   /** Read until the cluster has formed. */
   readonly lookUpJob?: ObservedLookUp | undefined;
+  readonly claimJob?: ObservedLookUp | undefined;
   /** HashKV by member, all at one revision. Read only at the end of a transition, and in an import. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** Why the last attempt to read `hashes` ended without them. */

@@ -53,10 +53,14 @@ import { handover, keepClosed } from "./switchover/close.ts";
 import { demotion } from "./switchover/demotion.ts";
 import { awaitSuccessor, pairStart } from "./switchover/pair.ts";
 import { handoverWait } from "./switchover/report.ts";
+import { startOver } from "./switchover/start-over.ts";
 import { heedPromote } from "./switchover/step-fields.ts";
 import { certificates } from "./tls/certificates.ts";
 import { switchTls, undoTlsSwitch } from "./tls/switch.ts";
 import { endUpgrade } from "./tls/upgrade.ts";
+import { claimLate, removeClaimJob } from "./turns/claims.ts";
+import { finishRaise, holdAdoption } from "./turns/gate.ts";
+import { fence } from "./turns/lost.ts";
 import type { Plan, PlanContext } from "./types.ts";
 import { requestedLeaderChange, requestedRestart } from "./update/member-requests.ts";
 import { heldTemplate } from "./update/rollout.ts";
@@ -94,13 +98,18 @@ const sharedObjects = [
 const requestsAndIncarnations = [
   requestedRestart,
   requestedLeaderChange,
+  finishRaise,
+  removeClaimJob,
+  startOver,
   awaitSuccessor,
   handover,
+  fence,
   demotion,
   hibernation,
   recovery,
   transition,
   firstSeed,
+  holdAdoption,
   bootstrapValidated,
   latchClusterId,
   identityMismatch,
@@ -130,12 +139,12 @@ const completion = [
   switchTls,
 ];
 
-/** Sets quotas whenever these stages have no step. So no wait delays a quota, and no refused quota blocks a repair. */
-const besideQuotas =
-  (others: readonly Stage[]): Stage =>
+/** Runs `minor` whenever the others have no step. So no wait delays it, and no refusal of its step blocks a repair. */
+const beside =
+  (minor: Stage, others: readonly Stage[]): Stage =>
   (f) => {
     const first = others.reduce<Plan | undefined>((found, stage) => found ?? stage(f), undefined);
-    return first?.step ? first : (setQuotas(f) ?? first);
+    return first?.step ? first : (minor(f) ?? first);
   };
 
 const stages: readonly Stage[] = [
@@ -143,10 +152,12 @@ const stages: readonly Stage[] = [
   keepClosed,
   ...sharedObjects,
   ...requestsAndIncarnations,
-  ...repairsWithoutQuorum,
-  ...quorumGate,
-  raiseMemory,
-  besideQuotas([...membership, ...specChanges, ...completion]),
+  beside(claimLate, [
+    ...repairsWithoutQuorum,
+    ...quorumGate,
+    raiseMemory,
+    beside(setQuotas, [...membership, ...specChanges, ...completion]),
+  ]),
 ];
 
 /** Keeps the new members running beside old ones. No later stage runs without a member list. */

@@ -5,6 +5,7 @@ import {
   conditionOf,
   endsReady,
   type FoundProblem,
+  hasFormed,
   hasReason,
   isDegrading,
   isHibernatedOrWaking,
@@ -33,7 +34,7 @@ import { concentration } from "./members/zones.ts";
 import { noProgress } from "./no-progress.ts";
 import { pendingPod, podTrouble, stuckSeedJob } from "./pod-waits.ts";
 import { isOverQuota, quotaProblem } from "./quota.ts";
-import { isBeforeSwitch } from "./recovery/incident.ts";
+import { isBeforeSwitch } from "./recovery/phases.ts";
 import { quorumProblem } from "./recovery/recovery.ts";
 import { standbyRoomProblem } from "./recovery/standby-room.ts";
 import { serviceProblem } from "./services.ts";
@@ -46,6 +47,7 @@ import { pairProblem } from "./switchover/pair.ts";
 import { handoverProblem } from "./switchover/report.ts";
 import { stepFieldProblem } from "./switchover/step-fields.ts";
 import { certificateProblem } from "./tls/certificates.ts";
+import { turnLost } from "./turns/lost.ts";
 import type { Diagnosis, Plan, Stop } from "./types.ts";
 import { heldTemplate } from "./update/rollout.ts";
 import { maintenanceWindowProblem } from "./update/update-gate.ts";
@@ -104,6 +106,7 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const pending = pendingPod(f);
   const causes = run(causeChecks);
   const found = ranked([
+    turnLost(f),
     obstacle,
     lacksQuorum(f, plan) ? quorumProblem(f) : undefined,
     ...ofMembers,
@@ -145,7 +148,7 @@ function undecided(f: Facts, plan: Plan, isUnexplained: boolean): ClusterProblem
 
 /** Work such as a restore stops the members on purpose, so it reports only a loss that is known. */
 function lacksQuorum(f: Facts, plan: Plan): boolean {
-  if (hasQuorum(f)) return false;
+  if (hasQuorum(f) || !hasFormed(f.status)) return false;
   if (f.status.incident || conditionOf(f.cluster, "Degraded")?.reason === "QuorumLost") return true;
   return !plan.busy && availability(f, f.status.bootstrapped === true).reason === "QuorumLost";
 }

@@ -47,6 +47,7 @@ type Latched = Pick<
   | "failedTemplate"
   | "hibernation"
   | "pair"
+  | "turn"
   | "handover"
   | "usedHandovers"
   | "demotion"
@@ -210,6 +211,8 @@ export type Step =
   | { readonly kind: "prepareAccess"; readonly member: string; readonly access: WantedAccess }
   /** Closes the cluster for no standby, if its handover record still has the index `after`. */
   | { readonly kind: "close"; readonly id: string; readonly after: number }
+  /** Bumps the revision of a seed that no client reaches yet. */
+  | { readonly kind: "raiseRevision"; readonly member: string; readonly revision: number }
   /** A rule without a limit is removed. */
   | { readonly kind: "setQuota"; readonly rule: MemberQuota }
   | { readonly kind: "memberAdd"; readonly member: string; readonly peerUrl: string }

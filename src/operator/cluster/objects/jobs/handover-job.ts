@@ -20,6 +20,7 @@ import {
 import { storageAccess } from "../storage-access.ts";
 import { clientFiles } from "../tls.ts";
 import { backupLabels, backupPod } from "./backup-pod.ts";
+import { pairEnv, reopeningClaimId } from "./claims.ts";
 import { flagsOf, restoreTriesMax } from "./seed-job.ts";
 
 const component = "handover-job";
@@ -62,9 +63,11 @@ export function buildHandoverJob(
     ...files.args,
     ...storage.args,
   ];
+  const claim =
+    handover.phase === "Reopening" ? pairEnv(cluster, reopeningClaimId(cluster, handover)) : [];
   const access = {
     ...storage,
-    env: [...storage.env, ...userEnv(cluster)],
+    env: [...storage.env, ...userEnv(cluster), ...claim],
     volumes: [...storage.volumes, ...files.volumes],
     volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
   };

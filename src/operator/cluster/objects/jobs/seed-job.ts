@@ -44,6 +44,7 @@ import { withVolumeJobExtras } from "../pod-extras.ts";
 import { quotaBytes } from "../quota.ts";
 import { keyAccess, storageAccess, storageUri } from "../storage-access.ts";
 import { foreignFiles } from "../tls.ts";
+import { claimId, pairEnv } from "./claims.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =
@@ -103,10 +104,13 @@ export function seedJobDigest(
 ): string {
   const digest = jobDigest(cluster, defaultImage);
   const standby = standbyOf(source);
-  return standby === undefined
-    ? digest
-    : digestOf({ digest, standby, loginVersion, ...pairFlags(cluster) });
+  if (standby === undefined) return digest;
+  const pair = cluster.spec.pair && { ...pairFlags(cluster), env: standbyClaimEnv(cluster) };
+  return digestOf({ digest, standby, loginVersion, ...pair });
 }
+
+const standbyClaimEnv = (cluster: EtcdCluster): V1EnvVar[] =>
+  pairEnv(cluster, claimId(cluster, cluster.status?.clusterToken));
 
 /** A standby's --cluster names its source, so the other side is the standby itself. */
 const pairFlags = (cluster: EtcdCluster): { otherSide?: string } =>
@@ -213,7 +217,7 @@ function asStandby(spec: V1PodSpec, cluster: EtcdCluster): V1PodSpec {
     ...spec,
     containers: spec.containers.map((c) => ({
       ...c,
-      env: [...(c.env ?? []), quota],
+      env: [...(c.env ?? []), quota, ...standbyClaimEnv(cluster)],
       volumeMounts: [...(c.volumeMounts ?? []), { name, mountPath: dir, readOnly: true }],
     })),
     volumes: [
@@ -270,8 +274,9 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedOrder): s
       return ["backup", "pull", endpoints, ...bumpArgs(source.bump), ...identity];
     }
     case "recovery": {
-      // Clients may have seen revisions that are lost now.
-      const bump = [`--bump-revision=${revisionBumpDefault}`, "--mark-compacted"];
+      // Clients may have seen revisions that are lost now. In a pair, a promotion may have used the first bump.
+      const bumps = cluster.spec.pair ? 2 : 1;
+      const bump = [`--bump-revision=${bumps * revisionBumpDefault}`, "--mark-compacted"];
       return ["util", "force-new", ...bump, ...identity];
     }
     default:

@@ -63,12 +63,16 @@ export function pairIntent(observed: Observed, pair: PairSpec, steps: StepsInten
     // Two sides begin only if their manifests differ in both fields.
     mayBegin: pair.sides[0] === sideOf(cluster) && isPrimary(cluster),
     keepsClosed,
+    defers: !isPrimary(cluster) && holdingField(cluster) === undefined,
+    force: forcedClaimOf(pair),
     hasPromoteField: steps.promote !== undefined,
     warning: stepFieldWarning(side),
     advice: {
       toForce: howToConsent("force", cluster),
       toFollow: howToConsent("follow", cluster),
-      toReopen: `set spec.pair.primary to ${sideOf(cluster)}`,
+      toReopen: isFenced(cluster)
+        ? howToConsent("reopen", cluster)
+        : `set spec.pair.primary to ${sideOf(cluster)}`,
       promoteField: "spec.pair.consent",
       demoteField: "spec.pair.consent",
     },
@@ -87,6 +91,15 @@ function consentOf(cluster: EtcdCluster, steps: StepsIntent): PairAction | undef
   return consentsTo("follow", cluster) ? "follow" : undefined;
 }
 
+function forcedClaimOf({ consent = "" }: PairSpec): PairIntent["force"] {
+  const [, claim, turn] = /^force-(\w+)(?:-(\d{1,10}))?$/.exec(consent) ?? [];
+  return claim === undefined ? undefined : { claim, turn: turn ? Number(turn) : undefined };
+}
+
+/** The operator's own close names no standby. No handover can be voided then, so only a consent ends it. */
+const isFenced = (cluster: EtcdCluster): boolean =>
+  isClosed(cluster) && cluster.status?.handover?.standby === undefined;
+
 function promotionOf({ consent }: Side): PairIntent["promote"] {
   if (consent === "force") return "Force";
   return consent === "promote" ? "IfSourceStopped" : undefined;
@@ -98,8 +111,8 @@ function choiceOf({ cluster, consent }: Side): PairIntent["keep"] {
 }
 
 function demotionOf({ cluster, consent }: Side, isReleased: boolean): PairIntent["demote"] {
-  const { clusterID, demotion } = cluster.status ?? {};
-  if (clusterID === undefined) return undefined;
+  const { demotion } = cluster.status ?? {};
+  if (!hasFormed(cluster.status)) return undefined;
   if (consent === "follow") return "GivingUp";
   return isHandedOver(cluster) && (demotion || isReleased) ? "AfterHandover" : undefined;
 }
@@ -134,7 +147,8 @@ function handoverOf({ cluster, schedule, consent }: Side): HandoverIntent | unde
     return handover(digestOf([cluster.metadata.uid, clusterID, usedHandovers[0]]));
   }
   if (consent === "reopen") return handover(present.id, "Forced");
-  if (!isPrimary(cluster) || isHandedOver(cluster)) return handover(present.id);
+  if (!isPrimary(cluster) || isHandedOver(cluster) || isFenced(cluster))
+    return handover(present.id);
   return isClosed(cluster) ? handover(present.id, "IfVoided") : undefined;
 }
 

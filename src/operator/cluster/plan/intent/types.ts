@@ -63,6 +63,10 @@ export interface PairIntent extends Steps {
   /** Whether the side may start if nothing is stored. */
   readonly mayBegin: boolean;
   readonly keepsClosed: boolean;
+  /** The spec names the other side, and no field of single steps says otherwise. */
+  readonly defers: boolean;
+  /** The members of this claim may overtake `turn`. Without `turn`, they may start although the storage fails. */
+  readonly force: { readonly claim: string; readonly turn: number | undefined } | undefined;
   /** standby.promote is set, whether or not it acts. */
   readonly hasPromoteField: boolean;
   /** Advice on a field of single steps that has no effect, or holds a handover back. */

@@ -66,6 +66,7 @@ import { largerSize, restoredSizes } from "../recovery/restore-size.ts";
 import { awaitLogin } from "../recovery/seed-access.ts";
 import { standbyAdoption, standbyWait, tellStandby } from "../recovery/standby.ts";
 import { firstPorts } from "../tls/status.ts";
+import { onceClaimed } from "../turns/gate.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
 import { hasOtherClass } from "./other-storage.ts";
@@ -476,9 +477,6 @@ function remedy(f: Facts, report: JobReport, source: SeedSource, retry: string):
 export function latchClusterId(f: Facts): Plan | undefined {
   const id = f.observed.live?.clusterId;
   if (id === undefined || f.status.clusterID !== undefined) return undefined;
-  return stepPlan(
-    { kind: "latch", set: { clusterID: id } },
-    "Bootstrapping",
-    `cluster ${id} has formed`,
-  );
+  const step = { kind: "latch", set: { clusterID: id } } as const;
+  return onceClaimed(f, stepPlan(step, "Bootstrapping", `cluster ${id} has formed`));
 }

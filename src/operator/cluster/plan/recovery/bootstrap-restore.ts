@@ -28,6 +28,7 @@ import {
 import { lastMessage } from "../degraded.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import { markUsed } from "../switchover/close.ts";
+import { onceClaimed } from "../turns/gate.ts";
 import type { Plan } from "../types.ts";
 import { lookUp, type NoBackup } from "./look-up.ts";
 import {
@@ -236,7 +237,7 @@ export function bootstrapValidated(f: Facts): Plan | undefined {
   if (wait !== undefined) return wait;
   const message = `cluster ${live.clusterId} runs with the restored data: adding the other members`;
   const { clusterId: clusterID } = live;
-  return latchPhase(
+  const validated = latchPhase(
     f,
     withNote(t, returnedUsers(f, t)),
     "Growing",
@@ -244,4 +245,5 @@ export function bootstrapValidated(f: Facts): Plan | undefined {
     { clusterID },
     { clusterID, ...inherited(f, t) },
   );
+  return onceClaimed(f, validated);
 }

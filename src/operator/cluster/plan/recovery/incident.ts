@@ -3,16 +3,17 @@
  * lose, and the command to consent. See src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import { conditionOf, type Incident, type Transition } from "../../../types/index.ts";
+import { conditionOf, type Incident } from "../../../types/index.ts";
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, hadQuorum, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
 import { volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
+import { turnLost } from "../turns/lost.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplateAdvice } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
-import { isUnderWay, msInPhase } from "./phases.ts";
+import { isBeforeSwitch, isUnderWay, msInPhase } from "./phases.ts";
 
 export type IncidentMember = Incident["members"][number];
 
@@ -48,10 +49,6 @@ export function incident(f: Facts): Plan | undefined {
 
 const newId = (f: Facts): string => f.context.fresh.token.slice(0, 6);
 
-/** Whether the transition is running and its incarnation is not the present one yet. */
-export const isBeforeSwitch = (f: Facts, t: Transition): boolean =>
-  isUnderWay(t) && t.token !== f.status.clusterToken;
-
 const availability = (f: Facts) => conditionOf(f.cluster, "Available");
 
 const lostSince = (f: Facts): string => availability(f)?.lastTransitionTime ?? f.context.now;
@@ -84,9 +81,17 @@ function isStopped(f: Facts, m: ObservedMember): boolean {
 
 /** Why no recovery is offered now, and what to do instead. */
 export const recoveryObstacle = (f: Facts): string | undefined =>
-  stoppedByHand(f) ?? unprovenTemplate(f);
+  firmObstacle(f) ?? unprovenTemplate(f);
 
-export function stoppedByHand(f: Facts): string | undefined {
+/** Naming a survivor does not override these. */
+export const firmObstacle = (f: Facts): string | undefined => takenTurn(f) ?? stoppedByHand(f);
+
+function takenTurn(f: Facts): string | undefined {
+  const lost = turnLost(f);
+  return lost && `this side has lost the pair's turn. First ${lost.message}`;
+}
+
+function stoppedByHand(f: Facts): string | undefined {
   const stopped = f.members.filter((m) => isStopped(f, m)).map((m) => m.name);
   if (stopped.length === 0) return undefined;
   const next = f.cluster.spec.paused ? "remove spec.paused to start them" : "wait for their start";
@@ -254,7 +259,7 @@ function messageOf(f: Facts, incident: Incident): string {
 /** What can be done: wait, consent, or restore. */
 function outlook(f: Facts, incident: Incident, left: number, mayReturn: boolean): string[] {
   const { id, members } = incident;
-  const obstacle = left > 0 ? recoveryObstacle(f) : undefined;
+  const obstacle = left > 0 ? recoveryObstacle(f) : takenTurn(f);
   if (obstacle !== undefined) return [`No recovery is offered, because ${obstacle}`];
   const survivor = members.find((m) => m.name === incident.survivor);
   if (survivor === undefined) {

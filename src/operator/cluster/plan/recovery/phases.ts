@@ -21,6 +21,10 @@ import type { LatchSet, Plan, PlanReason } from "../types.ts";
 /** Whether the transition is still running. A finished one blocks nothing. */
 export const isUnderWay = (t: Transition): boolean => !isFinal(t.phase);
 
+/** Whether the transition is running and its incarnation is not the present one yet. */
+export const isBeforeSwitch = (f: Facts, t: Transition): boolean =>
+  isUnderWay(t) && t.token !== f.status.clusterToken;
+
 /** The transition of a standby, until its seed has the data. */
 export function following({ status: { transition: t } }: Facts): Transition | undefined {
   return t?.restore?.standby !== undefined && t.phase === "Restoring" ? t : undefined;

@@ -12,14 +12,13 @@ import type { Plan } from "../types.ts";
 import {
   compareLogs,
   describe,
+  firmObstacle,
   type IncidentMember,
   incident as incidentStage,
-  isBeforeSwitch,
   position,
   recoveryObstacle,
-  stoppedByHand,
 } from "./incident.ts";
-import { latchPhase } from "./phases.ts";
+import { isBeforeSwitch, latchPhase } from "./phases.ts";
 
 const reason = "Recovering";
 
@@ -105,7 +104,7 @@ function consentOf(f: Facts): Consent {
   if (left.length === 0) return refused("spec.quorumRecovery cannot help: no volume is left");
   const isOffered = recoveryObstacle(f) === undefined && incident.survivor !== undefined;
   // Naming the survivor overrides a failed template, which may not be the real cause.
-  if (!isOffered && (asked.survivor === undefined || stoppedByHand(f) !== undefined)) {
+  if (!isOffered && (asked.survivor === undefined || firmObstacle(f) !== undefined)) {
     return refused("spec.quorumRecovery is not carried out while no recovery is offered");
   }
   const { survivor } = asked;

@@ -21,6 +21,7 @@ import {
   waitPlan,
 } from "../facts.ts";
 import { bringUpSeed, type NewIncarnation } from "../members/bootstrap.ts";
+import { onceClaimed } from "../turns/gate.ts";
 import type { Plan } from "../types.ts";
 import { leftBehind } from "./log-figures.ts";
 import {
@@ -179,9 +180,8 @@ function validate(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
   }
   const { clusterId } = next.live;
   const message = `${t.seed} is validated as cluster ${clusterId}: stopping the old members and keeping their volumes`;
-  return latchPhase(f, withNote(t, returnedUsers(f, t)), "Switching", message, {
-    clusterID: clusterId,
-  });
+  const noted = withNote(t, returnedUsers(f, t));
+  return onceClaimed(f, latchPhase(f, noted, "Switching", message, { clusterID: clusterId }));
 }
 
 /** Fails a restore. The serving members are unchanged, and removeLeftovers() cleans up. */
@@ -220,7 +220,7 @@ function switchOver(f: Facts, t: Transition): Plan {
     return waitPlan(reasonOf(t), `waiting for pod ${podName(left.name)} to end`, 500);
   }
   const message = `switched to ${t.seed}: adding the other members`;
-  return latchPhase(
+  const switched = latchPhase(
     f,
     withNote(t, leftBehind(f, t)),
     "Growing",
@@ -237,6 +237,7 @@ function switchOver(f: Facts, t: Transition): Plan {
       incident: undefined,
     },
   );
+  return onceClaimed(f, switched);
 }
 
 /**

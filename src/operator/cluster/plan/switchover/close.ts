@@ -12,7 +12,12 @@ import {
   isHandingOver,
   lastReopening,
 } from "../../../types/index.ts";
-import { annotationTemplate, buildHandoverJob, handoverCommand } from "../../objects/index.ts";
+import {
+  annotationTemplate,
+  buildHandoverJob,
+  handoverCommand,
+  reopeningClaimId,
+} from "../../objects/index.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
 import { deleteStep, type Facts, stepPlan, waitPlan } from "../facts.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
@@ -38,8 +43,15 @@ function enter(f: Facts, next: Omit<ClusterHandover, "since">, why: string): Pla
   const set = {
     handover: { ...handover, ...(reopenedRevision && { reopenedRevision }) },
     ...markUsed(f, next.id),
+    ...(next.phase === "Reopened" && next.bumped && reopenedTurn(f)),
   };
   return stepPlan({ kind: "latch", set }, reasonIn(next), `handover ${next.id}: ${why}`);
+}
+
+/** The Job has claimed a turn, unless a consent let it go on without. A later claim with the same ID tells. */
+function reopenedTurn({ cluster, intent, status: { handover: h } }: Facts): LatchSet {
+  if (intent.kind !== "Pair" || h?.phase !== "Reopening") return {};
+  return { turn: { claim: reopeningClaimId(cluster, h), ...(!h.ifVoided && { forced: true }) } };
 }
 
 /** It only takes steps, so that repairs go on while a handover waits. report.ts says what it waits for. */
@@ -47,12 +59,14 @@ export function handover(f: Facts): Plan | undefined {
   return followMembers(f) ?? followJob(f) ?? followSpec(f) ?? runJob(f);
 }
 
+export const staysClosed = ({ status: { handover: h } }: Facts): boolean =>
+  h?.phase === "Closed" || h?.phase === "HandedOver" || h?.ifVoided === true;
+
 /** A recovery's survivor may lack the entry that closed the cluster. Its clients must not get it back. */
 export function keepClosed(f: Facts): Plan | undefined {
   const { transition, handover: h } = f.status;
   const isRecovered = transition?.kind === "Recovery" && transition.phase === "Growing";
-  const staysClosed = h?.phase === "Closed" || h?.phase === "HandedOver" || h?.ifVoided === true;
-  if (!isRecovered || !staysClosed) return undefined;
+  if (!isRecovered || h === undefined || !staysClosed(f)) return undefined;
   const { record } = f.observed.handover ?? {};
   const { live } = f.observed;
   if (live === undefined || record?.phase === "Closed") return undefined;

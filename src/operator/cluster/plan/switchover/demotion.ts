@@ -3,7 +3,6 @@
  * src/operator/cluster/DESIGN.md#demotions.
  */
 
-import type { Successor } from "../../../../backup/index.ts";
 import {
   type AbandonedWrites,
   type Demotion,
@@ -12,10 +11,12 @@ import {
   hasReason,
   hasReopenedSince,
   isHandedOver,
+  type KnownSuccessor,
   lacksEncryption,
   optionsOf,
   type PairStatus,
   type Problem,
+  reportedSuccessor,
 } from "../../../types/index.ts";
 import { buildLastBackup, forQuota, labelDetached, labelToken } from "../../objects/index.ts";
 import {
@@ -27,10 +28,12 @@ import {
   waitPlan,
   withProgress,
 } from "../facts.ts";
-import { stopAll } from "../members/hibernation.ts";
 import { latchSource } from "../recovery/bootstrap-restore.ts";
-import { isBeforeSwitch } from "../recovery/incident.ts";
+import { isBeforeSwitch, latchPhase } from "../recovery/phases.ts";
+import { turnSchedule } from "../turns/claims.ts";
+import { rivalTurn } from "../turns/lost.ts";
 import type { LatchSet, Plan } from "../types.ts";
+import { stopEverything, withoutMembers } from "./start-over.ts";
 
 const reason = "BecomingStandby";
 
@@ -39,9 +42,14 @@ const closeMsMax = 60_000;
 
 const isAsked = (f: Facts): boolean => f.intent.demote !== undefined;
 
-function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule }) | undefined {
-  const found = (f.observed.handover?.schedules ?? []).flatMap((schedule) => {
-    const { successor } = schedule.status?.archive ?? {};
+function findSuccessor(f: Facts): (KnownSuccessor & { schedule: EtcdBackupSchedule }) | undefined {
+  const ofPair = turnSchedule(f);
+  const others = (f.observed.handover?.schedules ?? []).filter((it) => it !== ofPair);
+  const found = [...(ofPair ? [ofPair] : []), ...others].flatMap((schedule) => {
+    const successor =
+      schedule === ofPair
+        ? reportedSuccessor(f.cluster, schedule, rivalTurn(f))
+        : schedule.status?.archive?.successor;
     return successor ? [{ ...successor, schedule }] : [];
   });
   return hasFormed(f.status) && !isHandedOver(f.cluster) ? found[0] : undefined;
@@ -50,13 +58,18 @@ function findSuccessor(f: Facts): (Successor & { schedule: EtcdBackupSchedule })
 /** The reason and message of condition Superseded, while it is True. */
 export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   const successor = findSuccessor(f);
-  if (successor === undefined) return undefined;
+  const rival = rivalTurn(f);
+  if (successor === undefined || (rival && rival.side !== successor.cluster)) return undefined;
   const follow = f.intent.advice.toFollow;
   if (hasReopenedSince(f.cluster, successor)) {
     const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
     return { reason: "SuccessorFound", message };
   }
-  const message = `move the clients, then ${follow} or delete this cluster: ${successor.cluster} was promoted from it, and has its writes up to revision ${successor.revision}`;
+  const how =
+    successor.revision > 0
+      ? `was promoted from it, and has its writes up to revision ${successor.revision}`
+      : "has taken its place, and is not known to have any of its writes";
+  const message = `move the clients, then ${follow} or delete this cluster: ${successor.cluster} ${how}`;
   return { reason: "SuccessorFound", message };
 }
 
@@ -70,7 +83,8 @@ export function demotionRefusal(f: Facts): string | undefined {
     return refused("remove standby.promote", "the new standby would be promoted at once");
   const { source } = f.intent;
   if (source?.kind === "missing") return refused("correct the source", source.message);
-  if (transition !== undefined && isBeforeSwitch(f, transition))
+  // Without the turn, a transition would never end.
+  if (transition !== undefined && isBeforeSwitch(f, transition) && !rivalTurn(f))
     return refused(`wait for ${transition.request}`, "that is replacing the members");
   if (isHandedOver(f.cluster)) return undefined;
   if (hibernation !== undefined)
@@ -99,9 +113,17 @@ export function demotion(f: Facts): Plan | undefined {
     const set = { demotion: undefined };
     return stepPlan({ kind: "latch", set }, reason, `${f.intent.advice.demoteField} was withdrawn`);
   }
+  const { transition } = f.status;
+  if (transition?.kind === "Restore" && isBeforeSwitch(f, transition))
+    return latchPhase(
+      f,
+      transition,
+      "Failed",
+      "The cluster becomes a standby. Nothing was restored.",
+    );
   if (d.phase === "Closing") return close(f, d);
   if (d.phase === "BackingUp") return backUp(f, d);
-  return stopAll(f, reason, false) ?? dropCarriedOver(f) ?? startAnew(f, d);
+  return stopEverything(f, reason) ?? dropCarriedOver(f) ?? startAnew(f, d);
 }
 
 const enter = (f: Facts, next: Omit<Demotion, "since">, message: string): Plan =>
@@ -198,7 +220,10 @@ function dropCarriedOver(f: Facts): Plan | undefined {
 function abandoned(f: Facts, d: Demotion): AbandonedWrites | undefined {
   const { fromRevision, toRevision, history, backup } = d;
   if (fromRevision === undefined || !hasOwnWrites(d)) return undefined;
-  const volumes = `the volumes labelled ${labelDetached}=${f.cluster.metadata.name},${labelToken}=${f.status.clusterToken}`;
+  const { transition, clusterToken } = f.status;
+  const survivor = f.observed.next?.members.find((m) => m.volume)?.volume?.name;
+  const recovered = transition?.kind === "Recovery" && survivor ? `volume ${survivor} and ` : "";
+  const volumes = `${recovered}the volumes labelled ${labelDetached}=${f.cluster.metadata.name},${labelToken}=${clusterToken}`;
   const where =
     backup === undefined
       ? `${volumes}, and no backup was taken`
@@ -216,34 +241,7 @@ function abandoned(f: Facts, d: Demotion): AbandonedWrites | undefined {
   };
 }
 
-/** What status knows of the members and their data. Certificates, addresses, users and defaults stay. */
-const forgotten = [
-  "clusterID",
-  "ancestors",
-  "bootstrapped",
-  "startedEmpty",
-  "import",
-  "incident",
-  "hibernation",
-  "handover",
-  "demotion",
-  "joining",
-  "removing",
-  "replacing",
-  "failedTemplate",
-  "provenTemplate",
-  "upgradeImage",
-  "members",
-  "endpoints",
-  "leader",
-  "replicas",
-  "quota",
-] as const;
-
-/**
- * One write makes it a new standby, so that no change of the spec can start it empty. The old volumes
- * then have another token, and are detached.
- */
+/** One write makes it a new standby, so that no change of the spec can start it empty. */
 function startAnew(f: Facts, d: Demotion): Plan {
   const { token, member } = f.context.fresh;
   const { restore, source, demote } = f.intent;
@@ -256,10 +254,7 @@ function startAnew(f: Facts, d: Demotion): Plan {
   const { step } = latchSource({ ...f, status }, restore, source);
   const pair: PairStatus = demote === "AfterHandover" ? { start: "Standby" } : { yields: true };
   const set: LatchSet = {
-    ...Object.fromEntries(forgotten.map((field) => [field, undefined])),
-    clusterToken: token,
-    lineage: token,
-    seed: member,
+    ...withoutMembers(f),
     ...(step?.kind === "latch" && step.set),
     pair: f.intent.kind === "Pair" ? pair : undefined,
     ...(isHandedOver(f.cluster)
@@ -269,6 +264,6 @@ function startAnew(f: Facts, d: Demotion): Plan {
   return stepPlan(
     { kind: "latch", set },
     reason,
-    `cluster ${f.status.clusterID} is given up: ${member} follows the source`,
+    `cluster ${f.status.clusterID ?? f.status.clusterToken} is given up: ${member} follows the source`,
   );
 }

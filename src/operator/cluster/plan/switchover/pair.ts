@@ -91,23 +91,27 @@ export function pairStart(f: Facts): Plan | undefined {
   const isRestoring = bootstrapTransition(f)?.request === bootstrapRequest(restore);
   if (f.status.pair?.start === "Standby" || isRestoring) return undefined;
   const { job, result } = askStorage(f, f.intent, schedule);
+  const { lastTurn } = f.observed.lookUpJob?.report ?? {};
+  const seen = lastTurn !== undefined && { lastTurn };
   if (result.kind === "found") {
     const plan = latchSource(f, restore, result.source, result.note);
-    return withStart(withWarning(plan, result.warning), "Restore");
+    return withStart(withWarning(plan, result.warning), { start: "Restore", ...seen });
   }
   if (result.kind === "follow") {
     const following = pairRestore(f.cluster, schedule, {});
-    return withStart(latchSource(f, following, following.source, result.message), "Standby");
+    return withStart(latchSource(f, following, following.source, result.message), {
+      start: "Standby",
+    });
   }
   if (result.kind !== "empty")
     return awaitLookUp(f, job, { ...result, message: withAdvice(f, result) });
   const step = { kind: "latch", set: { transition: undefined } } as const;
   const why = "the storage has nothing of either side, so this side begins";
-  return withStart(stepPlan(step, "Bootstrapping", why), "New");
+  return withStart(stepPlan(step, "Bootstrapping", why), { start: "New", ...seen });
 }
 
-function withStart(plan: Plan, start: NonNullable<PairStatus["start"]>): Plan {
-  const set = { ...(plan.step?.kind === "latch" && plan.step.set), pair: { start } };
+function withStart(plan: Plan, pair: PairStatus): Plan {
+  const set = { ...(plan.step?.kind === "latch" && plan.step.set), pair };
   return { ...plan, step: { kind: "latch", set: { ...set, startedEmpty: undefined } } };
 }
 

@@ -1,0 +1,97 @@
+/** The stored claims of a pair's turns (../turns/DESIGN.md#stored). They are never deleted. */
+
+import { cachedReads } from "../catalog/record-cache.ts";
+import { absentOr, count, type Shape, text, wrongField } from "../catalog/shapes.ts";
+import { isOf } from "../errors.ts";
+import { shortHash } from "../object-keys.ts";
+import type { Destination } from "../types.ts";
+import { encodeJson, readFields } from "./history-record.ts";
+
+/** A storage as one side of a pair sees it. The names are `<namespace>/<name>`. */
+export interface PairStore {
+  readonly destination: Destination;
+  readonly side: string;
+  readonly otherSide: string;
+}
+
+export interface TurnClaim {
+  readonly side: string;
+  /** The same in every attempt of one claimant. */
+  readonly id: string;
+  /** The members' initial-cluster token. A user's choice of a side has none. */
+  readonly token?: string | undefined;
+  /** The first revision of the turn. Absent if no member has answered yet. */
+  readonly revision?: number | undefined;
+  /** A standby's: the history of the other side that it has replayed, and its revision there. */
+  readonly sourceHistory?: string | undefined;
+  readonly sourceRevision?: number | undefined;
+  /** A takeover's: the ID of its handover. */
+  readonly handover?: string | undefined;
+  /** Outcomes with a higher `turn` were stored after this claim. */
+  readonly seenOutcomes: number;
+}
+
+export interface StoredClaim {
+  readonly number: number;
+  /** Undefined if the object is damaged, or of a newer format. */
+  readonly claim: TurnClaim | undefined;
+  /** By the storage's clock. */
+  readonly storedMs: number;
+}
+
+const format = "quoin-pair-turn/v1";
+const shape: Shape = {
+  side: text,
+  id: text,
+  token: absentOr(text),
+  revision: absentOr(count),
+  sourceHistory: absentOr(text),
+  sourceRevision: absentOr(count),
+  handover: absentOr(text),
+  seenOutcomes: count,
+};
+
+/** No namespace has an underscore, so no release takes this folder for a cluster's. */
+const folderOf = ({ side, otherSide }: PairStore): string =>
+  `_pairs/${[side, otherSide].sort().join("/")}/`;
+
+const keyOf = (pair: PairStore, number: number): string =>
+  `${folderOf(pair)}turn-${String(number).padStart(10, "0")}.json`;
+
+/** The oldest first. One listing, and a read of each claim that this process has not seen. */
+export async function readClaims(pair: PairStore): Promise<StoredClaim[]> {
+  const { destination } = pair;
+  const objects = await Array.fromAsync(destination.list(folderOf(pair)));
+  const keys = new Set(objects.map(({ key }) => key));
+  const cached = cachedReads<Record<string, unknown>>(destination, folderOf(pair), keys);
+  const claims: StoredClaim[] = [];
+  for (const object of objects) {
+    const [, digits] = /\/turn-(\d{10})\.json$/.exec(object.key) ?? [];
+    if (digits === undefined) continue;
+    const fields = await cached(object, () => readFields(destination, object.key));
+    if (fields === undefined) continue;
+    const isSound =
+      fields["format"] === format &&
+      wrongField(fields, shape) === undefined &&
+      (fields["side"] === pair.side || fields["side"] === pair.otherSide);
+    const claim = isSound ? (fields as unknown as TurnClaim) : undefined;
+    claims.push({ number: Number(digits), claim, storedMs: object.modifiedMs });
+  }
+  return claims;
+}
+
+/** The first writer wins. Only a later read tells who that was. */
+export async function offerClaim(pair: PairStore, number: number, claim: TurnClaim): Promise<void> {
+  try {
+    await pair.destination.writeSmall(keyOf(pair, number), encodeJson({ format, ...claim }));
+  } catch (error) {
+    if (!isOf(error, ["AlreadyExists"])) throw error;
+  }
+}
+
+/** Rejects unless this side may write claims. It leaves one object for each side. */
+export const probeClaims = (pair: PairStore): Promise<void> =>
+  pair.destination.writeSmall(
+    `${folderOf(pair)}probe-${shortHash(pair.side)}.json`,
+    encodeJson({ side: pair.side }),
+  );

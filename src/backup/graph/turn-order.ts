@@ -1,0 +1,88 @@
+/** Merges a pair's claims and outcomes into one sequence (../turns/DESIGN.md#stored). Does no I/O, and reads no clock. */
+
+import type { HandoverNote, StoredClaim, TurnClaim } from "../archive/index.ts";
+
+export interface PairTurn extends Pick<TurnClaim, "sourceHistory" | "sourceRevision" | "handover"> {
+  readonly number: number;
+  /** Undefined if its claim is damaged, and no outcome stands in. */
+  readonly side: string | undefined;
+  /** Absent if only an outcome shows the turn. */
+  readonly claim?: TurnClaim | undefined;
+  /** When the claim was stored, by the storage's clock. */
+  readonly claimedMs?: number;
+  readonly hasOutcome: boolean;
+}
+
+export interface PairTurns {
+  /** The oldest first, without the takeovers of voided handovers. */
+  readonly all: readonly PairTurn[];
+  /** The claims of those takeovers. */
+  readonly voided: readonly TurnClaim[];
+  /** The highest number in use, or 0. */
+  readonly lastNumber: number;
+  /** For the next claim. */
+  readonly seenOutcomes: number;
+}
+
+/** `outcomes` has those of both sides, by the name that stores them and by ID. */
+export function orderTurns(
+  claims: readonly StoredClaim[],
+  outcomes: ReadonlyMap<string, ReadonlyMap<string, HandoverNote>>,
+): PairTurns {
+  const notes = [...outcomes.values()].flatMap((byId) => [...byId]);
+  const isVoid = (claim: TurnClaim | undefined): boolean =>
+    [...outcomes].some(
+      ([name, byId]) => name !== claim?.side && byId.get(claim?.handover ?? "")?.says === "Voided",
+    );
+  const claimed = claims
+    .filter(({ claim }) => !isVoid(claim))
+    .map(({ number, claim, storedMs }) => ({
+      number,
+      side: claim?.side,
+      claim,
+      claimedMs: storedMs,
+      sourceHistory: claim?.sourceHistory,
+      sourceRevision: claim?.sourceRevision,
+      handover: claim?.handover,
+      hasOutcome: notes.some(([, note]) => note.claim === number),
+    }));
+  const unclaimed = notes.flatMap(([id, note]): PairTurn[] => {
+    const { says, turn, standby = "" } = note;
+    if (says !== "Taken" || turn === undefined || !outcomes.has(standby)) return [];
+    if (claims.some(({ number, claim }) => claim && number === note.claim)) return [];
+    return [
+      {
+        number: note.claim ?? numberOfOutcome(turn, claims),
+        side: standby,
+        sourceHistory: note.history,
+        sourceRevision: note.revision,
+        handover: note.folder && id,
+        hasOutcome: true,
+      },
+    ];
+  });
+  const all = [...claimed, ...unclaimed].sort((a, b) => a.number - b.number);
+  return {
+    all,
+    voided: claims.flatMap(({ claim }) => (claim && isVoid(claim) ? claim : [])),
+    lastNumber: Math.max(all.at(-1)?.number ?? 0, claims.at(-1)?.number ?? 0),
+    // The count alone would fall if a user deleted one side's folder.
+    seenOutcomes: notes.reduce((most, [, { turn = 0 }]) => Math.max(most, turn), notes.length),
+  };
+}
+
+/**
+ * Older releases number their outcomes by counting outcomes, and know nothing of claims. Such an outcome
+ * counts on from the last claim that has not seen it. For example, claim 7 has seen two outcomes, and an
+ * older image then stores a promotion as the third. That is turn 8, and the next claim is 9.
+ */
+function numberOfOutcome(turn: number, claims: readonly StoredClaim[]): number {
+  const before = claims.findLast(({ claim }) => claim !== undefined && claim.seenOutcomes < turn);
+  return before?.claim ? before.number + turn - before.claim.seenOutcomes : turn;
+}
+
+/** The side that has the newest turn, if only its claim shows that. */
+export function lastClaimant({ all }: PairTurns): string | undefined {
+  const newest = all.at(-1);
+  return newest?.hasOutcome ? undefined : newest?.side;
+}

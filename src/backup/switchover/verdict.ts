@@ -1,0 +1,118 @@
+/** Decides how a side without members goes on (src/backup/archive/DESIGN.md#pairs). */
+
+import { claimHandover, nextTurn, type PairStore } from "../archive/index.ts";
+import { BackupError } from "../errors.ts";
+import {
+  holdersAmong,
+  isSoleHolder,
+  type LastCluster,
+  lastClusterOf,
+  newestAmong,
+  openClusterOf,
+  type PairTurn,
+  type PairTurns,
+  type StoredSide,
+} from "../graph/index.ts";
+import type { PairQuestion } from "../options.ts";
+import { claimTurn, takenText } from "../turns/claim.ts";
+import { placeOf } from "../turns/read.ts";
+
+type Sides = readonly [own: StoredSide, other: StoredSide];
+
+type PairVerdict =
+  | { readonly kind: "Follow" }
+  | { readonly kind: "Begin" }
+  | { readonly kind: "Restore"; readonly newest: LastCluster | undefined }
+  | { readonly kind: "Wait"; readonly why: string };
+
+/** Whether the other side may serve, and a standby would get its data. */
+function canFollow(sides: Sides): boolean {
+  const [, { name, stored }] = sides;
+  const newest = newestAmong(sides, name);
+  const hasLog = stored.some(
+    (it) => it.clusterID === newest?.clusterID && it.history !== undefined && it.isRestorable,
+  );
+  return isSoleHolder(sides, name) && hasLog && newest?.end === undefined;
+}
+
+/** The storage has at most the claims of members that have stored nothing. */
+const isBlank = (sides: Sides): boolean =>
+  sides.every(({ stored, takeovers }) => stored.length + takeovers.length === 0);
+
+/**
+ * Stores the user's choice, unless the storage needs none. Later look-ups then need no consent.
+ * `turns` must have been read before `sides`.
+ */
+export async function recordChoice(
+  pair: PairStore,
+  { sides, turns }: { readonly sides: Sides; readonly turns: PairTurns | undefined },
+  keep: "own" | "other",
+): Promise<void> {
+  const [own, other] = sides;
+  const holders = holdersAmong(sides);
+  const isNeeded =
+    keep === "own" ? holders.includes(other.name) && !canFollow(sides) : holders.length > 1;
+  if (!isNeeded || isBlank(sides)) return;
+  const [winner, loser] = keep === "own" ? sides : [other, own];
+  // A cluster that has ended is no rival, and may have the newest data.
+  const { clusterID: abandons = "none", revision = 0 } = openClusterOf(loser, sides) ?? {};
+  const turn = await nextTurn(sides.map(({ name }) => placeOf(pair, name)));
+  const id = `chosen-${turn}`;
+  const forWinner = { ...pair, side: winner.name, otherSide: loser.name };
+  const claim = turns?.all.some((it) => it.claim) && (await claimChoice(forWinner, id, turns));
+  const note = { says: "Taken", standby: winner.name, abandons, revision, turn } as const;
+  await claimHandover(placeOf(pair, loser.name), id, "outcome", {
+    ...note,
+    ...(claim && { claim }),
+  });
+}
+
+/** Resolves to the number of the chosen side's turn. It gets a new one only if it has not got the newest. */
+async function claimChoice(pair: PairStore, id: string, turns: PairTurns): Promise<number> {
+  const newest = turns.all.at(-1);
+  if (newest?.side === pair.side && newest.claim) return newest.number;
+  const mayFollow = ({ number }: PairTurn): boolean => number <= turns.lastNumber;
+  const result = await claimTurn(pair, { id, bump: 0, mayFollow }, Date.now);
+  if (!result.isHeld) throw new BackupError("TurnTaken", takenText(result.turns), true);
+  return result.claimed.number;
+}
+
+/** A base may only be damaged or deleted, and the data of an earlier turn may be months old. */
+function assertWhole(sides: Sides, uri: string): void {
+  const [own] = sides;
+  const [newest, open] = [newestAmong(sides, own.name), openClusterOf(own, sides)];
+  const lack = `${own.name} has served last, but ${uri} has no verified backup of that data.`;
+  if (newest === undefined) throw new BackupError("NoVerifiedBackup", lack);
+  // A log without entries shows no revision, and writes may have come before it.
+  if (newest.end === undefined || open === undefined || open.revision === newest.revision) return;
+  const loss = `Only the state of ${newest.side} at revision ${newest.revision} can be restored, without any later writes.`;
+  throw new BackupError("ArtifactMissing", `${lack} ${loss}`);
+}
+
+/** Throws BackupError if only the user can decide. `uri` is for messages. */
+export function verdictOf(
+  sides: Sides,
+  { keep, mayBegin }: Omit<PairQuestion, "other">,
+  uri: string,
+): PairVerdict {
+  const [own, other] = sides;
+  const [holder, rival] = holdersAmong(sides);
+  if (rival !== undefined) {
+    const ends = sides.map((it) => `${it.name} at revision ${lastClusterOf(it)?.revision ?? 0}`);
+    const message = `Each side may have writes that the other lacks. Their data in ${uri} ends for ${ends.join(", and for ")}.`;
+    throw new BackupError("SidesDiverged", message);
+  }
+  if (canFollow(sides)) return { kind: "Follow" };
+  const hasNoData = holder === undefined || isBlank(sides);
+  if (hasNoData && keep === "own") return { kind: "Begin" };
+  if (holder === other.name) {
+    const why = `It is the turn of ${other.name} to serve, but it has stored no log with a base in ${uri}.`;
+    return { kind: "Wait", why };
+  }
+  if (hasNoData) {
+    const why = `Neither side has stored anything in ${uri}. The first side begins once it is the primary.`;
+    return mayBegin ? { kind: "Begin" } : { kind: "Wait", why };
+  }
+  if (keep !== "own") assertWhole(sides, uri);
+  return { kind: "Restore", newest: newestAmong(sides, own.name) };
+}

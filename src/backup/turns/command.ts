@@ -1,0 +1,51 @@
+/** `quoin backup claim`: claims or confirms a turn for members that the operator runs (DESIGN.md#claims). */
+
+import { BackupError } from "../errors.ts";
+import type { PairTurn } from "../graph/index.ts";
+import type { Job } from "../job.ts";
+import type { ClaimOptions } from "../options.ts";
+import { orFailure } from "../storage/patience.ts";
+import type { JobReport } from "../types.ts";
+import { claimTurn, takenText } from "./claim.ts";
+import { describeNewest } from "./read.ts";
+
+/** Clients may be waiting, and only a failure makes the operator offer a consent. So it does not wait for long. */
+export async function runClaim(options: ClaimOptions, job: Job): Promise<JobReport> {
+  const report = await orFailure(attempt(options, job), job.signal);
+  if (report instanceof BackupError) throw report;
+  return report;
+}
+
+function mayFollow(options: ClaimOptions, newest: PairTurn, wasOvertaken: boolean): boolean {
+  if (options.isForced) return !wasOvertaken;
+  if (options.after !== undefined) return newest.number <= options.after;
+  if (newest.side !== options.side) return false;
+  // Adopted volumes may be of a cluster that this side has replaced since.
+  return !options.isAdopted || (newest.claim?.token ?? options.token) === options.token;
+}
+
+async function attempt(
+  options: ClaimOptions,
+  { destination, nowMs, steps }: Job,
+): Promise<JobReport> {
+  const { side, otherSide, id, token, revision, bump } = options;
+  const pair = { destination, side, otherSide };
+  const result = await claimTurn(
+    pair,
+    { id, token, revision, bump, mayFollow: (...args) => mayFollow(options, ...args) },
+    nowMs,
+  );
+  if (result.isHeld) {
+    const { claimed } = result;
+    const message = `${side} holds turn ${claimed.number}.`;
+    return { outcome: "Succeeded", message, claimed, seconds: steps.seconds() };
+  }
+  return {
+    outcome: "Failed",
+    reason: "TurnTaken",
+    message: takenText(result.turns),
+    ...(result.claimed && { claimed: result.claimed }),
+    rival: await describeNewest(pair, result.turns, options.clusterId),
+    seconds: steps.seconds(),
+  };
+}

@@ -1,0 +1,49 @@
+/** Reads a pair's turns (DESIGN.md). */
+
+import {
+  type ArchivePlace,
+  type PairStore,
+  readClaims,
+  readHistoryRecord,
+  readOutcomes,
+} from "../archive/index.ts";
+import type { NewestTurn } from "../archive-types.ts";
+import { orderTurns, type PairTurns } from "../graph/index.ts";
+
+export const placeOf = ({ destination }: PairStore, side: string): ArchivePlace => ({
+  destination,
+  prefix: `${side}/`,
+});
+
+/** Three listings, side by side. */
+export async function readTurns(pair: PairStore): Promise<PairTurns> {
+  const outcomesOf = async (side: string) =>
+    [side, await readOutcomes(placeOf(pair, side))] as const;
+  const [claims, ...outcomes] = await Promise.all([
+    readClaims(pair),
+    outcomesOf(pair.side),
+    outcomesOf(pair.otherSide),
+  ]);
+  return orderTurns(claims, new Map(outcomes));
+}
+
+/** `clusterId` is that of this side's present members, if it is known. */
+export async function describeNewest(
+  pair: PairStore,
+  { all }: PairTurns,
+  clusterId: bigint | undefined,
+): Promise<NewestTurn> {
+  const { number = 0, side, claim } = all.at(-1) ?? {};
+  const newest = { number, ...(side && { side }), ...(claim && { claimed: true }) };
+  if (side !== pair.otherSide) return newest;
+  const lost = all.slice(all.findLastIndex((turn) => turn.side === pair.side) + 1);
+  const { handover, sourceHistory, sourceRevision } = lost.findLast((it) => it.sourceHistory) ?? {};
+  const source =
+    sourceHistory && (await readHistoryRecord(placeOf(pair, pair.side), sourceHistory));
+  const isOwn = source && "id" in source && source.clusterID === clusterId?.toString(16);
+  return {
+    ...newest,
+    ...(handover && { handover }),
+    ...(isOwn && sourceRevision && { sharedRevision: sourceRevision }),
+  };
+}

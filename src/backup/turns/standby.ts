@@ -1,0 +1,86 @@
+/** The claims of a pair's standby (DESIGN.md#claims). */
+
+import { type PairStore, probeClaims } from "../archive/index.ts";
+import type { ClaimedTurn } from "../archive-types.ts";
+import { BackupError } from "../errors.ts";
+import type { PairTurn } from "../graph/index.ts";
+import type { Claimant } from "../options.ts";
+import { claimTurn } from "./claim.ts";
+import { readTurns } from "./read.ts";
+
+/** How long the source's new members get to store their log. The operator trusts a claim for half of this. */
+const startMs = 120_000;
+
+/** How far the standby has replayed. */
+export interface ReplayedSource {
+  readonly sourceHistory: string;
+  readonly sourceRevision: number;
+}
+
+export class StandbyClaims {
+  readonly #pair: PairStore;
+  readonly #claimant: Claimant;
+  readonly #nowMs: () => number;
+  readonly #monotonicMs: () => number;
+  /** The source's turn that a promotion waits for, and since when by the monotonic clock. */
+  #awaited = { number: 0, at: 0 };
+
+  constructor(
+    pair: PairStore,
+    claimant: Claimant,
+    nowMs: () => number,
+    monotonicMs = (): number => performance.now(),
+  ) {
+    this.#pair = pair;
+    this.#claimant = claimant;
+    this.#nowMs = nowMs;
+    this.#monotonicMs = monotonicMs;
+  }
+
+  /** Call it before the source may close. It rejects if a claim would, and saves the claim its reads. */
+  async prepare(): Promise<void> {
+    await Promise.all([probeClaims(this.#pair), readTurns(this.#pair)]);
+  }
+
+  /** Undefined if the handover is void, or if the source has newer members than those that have closed. */
+  async takeOver(handover: string, source: ReplayedSource): Promise<ClaimedTurn | undefined> {
+    const mayFollow = (newest: PairTurn): boolean => !this.#isAhead(newest, source);
+    const revision = source.sourceRevision;
+    const request = { ...this.#claimant, ...source, handover, revision, bump: 0, mayFollow };
+    const result = await claimTurn(this.#pair, request, this.#nowMs);
+    return result.isHeld ? result.claimed : undefined;
+  }
+
+  /** `start.revision` includes the bump. Rejects with TurnTaken while the promotion has to wait. */
+  async promote(
+    source: ReplayedSource,
+    start: { readonly revision: number; readonly bump: number },
+    isForced: boolean,
+  ): Promise<ClaimedTurn> {
+    const mayFollow = (newest: PairTurn): boolean => isForced || !this.#mayStart(newest, source);
+    const request = { ...this.#claimant, ...source, ...start, mayFollow };
+    const result = await claimTurn(this.#pair, request, this.#nowMs);
+    if (result.isHeld) return result.claimed;
+    const message = `New members of ${this.#pair.otherSide} have claimed turn ${this.#awaited.number}, and get ${startMs / 1000} s to store their log.`;
+    throw new BackupError("TurnTaken", message, true);
+  }
+
+  /** New members begin with a bump, so the revision shows whether the standby has their log. */
+  #isAhead({ side, claim }: PairTurn, { sourceRevision }: ReplayedSource): boolean {
+    return side === this.#pair.otherSide && (claim?.revision ?? 0) > sourceRevision;
+  }
+
+  /** Whether the claimant may be about to serve. */
+  #mayStart(newest: PairTurn, source: ReplayedSource): boolean {
+    const { number, side, claim, claimedMs = 0 } = newest;
+    // Adopted volumes have no bump, so only the age of their claim tells.
+    const isFreshAdoption =
+      side === this.#pair.otherSide &&
+      claim?.token !== undefined &&
+      claim.revision === undefined &&
+      this.#nowMs() - claimedMs < startMs;
+    if (!isFreshAdoption && !this.#isAhead(newest, source)) return false;
+    if (this.#awaited.number !== number) this.#awaited = { number, at: this.#monotonicMs() };
+    return this.#monotonicMs() - this.#awaited.at < startMs;
+  }
+}

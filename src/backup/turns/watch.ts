@@ -1,0 +1,87 @@
+/** The archiver's poll of its pair's turns (DESIGN.md#losing-a-turn). It needs no member. */
+
+import { messageOf } from "../../lib/caught.ts";
+import { type PairStore, pollSegments, type Segment } from "../archive/index.ts";
+import type { NewestTurn } from "../archive-types.ts";
+import { sequenceOf } from "../catalog/manifests.ts";
+import type { JobContext } from "../job.ts";
+import { samplesOf } from "../look-up/relatives.ts";
+import { rest } from "../wake.ts";
+import { describeNewest, placeOf, readTurns } from "./read.ts";
+
+const pollMs = 15_000;
+/** What a poll has found counts for this long. */
+const freshMs = 30_000;
+
+/** The end of the other side's newest history. */
+interface LogTail {
+  readonly history: string | undefined;
+  readonly segment: Segment | undefined;
+}
+
+export class TurnWatch {
+  readonly #pair: PairStore;
+  readonly #clusterId: bigint | undefined;
+  #newest: NewestTurn | undefined;
+  /** Known only while the other side has the newest turn. */
+  #tail: LogTail | undefined;
+  /** Both by performance.now(). */
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #grewAt = Number.NEGATIVE_INFINITY;
+  /** This side has overtaken a claim of the other side, which learns that by itself. */
+  hasOvertaken = false;
+
+  constructor(pair: PairStore, clusterId: bigint | undefined) {
+    this.#pair = pair;
+    this.#clusterId = clusterId;
+  }
+
+  /** Undefined while the storage gives no answer. */
+  get newest(): NewestTurn | undefined {
+    const now = performance.now();
+    if (this.#newest === undefined || now - this.#polledAt > freshMs) return undefined;
+    return { ...this.#newest, ...(now - this.#grewAt <= freshMs && { storing: true }) };
+  }
+
+  /** Runs until the signal aborts, and never rejects. */
+  async run({ logger, signal }: JobContext): Promise<void> {
+    for (; !signal.aborted; await rest(pollMs, signal)) {
+      await this.poll().catch((error: unknown) => {
+        if (!signal.aborted)
+          logger.warn("cannot read the pair's turns", { problem: messageOf(error) });
+      });
+    }
+  }
+
+  async poll(): Promise<void> {
+    const { side, otherSide } = this.#pair;
+    const turns = await readTurns(this.#pair);
+    const newest = await describeNewest(this.#pair, turns, this.#clusterId);
+    const before = this.#tail;
+    const tail = newest.side === otherSide ? await this.#readTail() : undefined;
+    const now = performance.now();
+    // After a longer pause, the new segments may be of a side that has stopped since.
+    const isContinuous = newest.number === this.#newest?.number && now - this.#polledAt <= freshMs;
+    const firstRevision = turns.all.at(-1)?.claim?.revision ?? 0;
+    const segment = tail?.segment;
+    if (!isContinuous) this.#grewAt = Number.NEGATIVE_INFINITY;
+    else if (segment && segment !== before?.segment && segment.revision >= firstRevision)
+      this.#grewAt = now;
+    this.#newest = newest;
+    this.#tail = tail;
+    this.#polledAt = now;
+    const lastOfOther = turns.all.findLast((turn) => turn.side === otherSide);
+    this.hasOvertaken = newest.side === side && lastOfOther?.claim?.token !== undefined;
+  }
+
+  async #readTail(): Promise<LogTail> {
+    const place = placeOf(this.#pair, this.#pair.otherSide);
+    const history = (await samplesOf(place.destination, place.prefix))
+      .filter((sample) => "id" in sample)
+      .sort((a, b) => sequenceOf(a) - sequenceOf(b))
+      .at(-1)?.id;
+    const known = this.#tail?.history === history ? this.#tail?.segment : undefined;
+    const added = history === undefined ? [] : await pollSegments(place, history, known);
+    return { history, segment: added.at(-1) ?? known };
+  }
+}

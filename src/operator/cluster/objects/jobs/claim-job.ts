@@ -1,0 +1,40 @@
+/** Builds the Job that claims a pair's turn. See src/operator/cluster/DESIGN.md#claims. */
+
+import { type EtcdCluster, type Job, otherSideOf, sideOf } from "../../../types/index.ts";
+import { buildLookUpJob, type StorageReader } from "./look-up-job.ts";
+import { flagsOf } from "./seed-job.ts";
+
+/** The flags of `quoin backup claim`. */
+export interface ClaimOrder {
+  readonly id: string;
+  readonly token: string;
+  readonly revision: number | undefined;
+  readonly bump: number;
+  readonly after: number | undefined;
+  readonly isAdopted?: boolean;
+  readonly isForced?: boolean;
+}
+
+export const claimJobName = ({ metadata }: EtcdCluster): string => `claim-${metadata.uid}`;
+
+/** It has the pod of a look-up, and so its network policies. Its digest leaves out the figures that change while it runs. */
+export function buildClaimJob(
+  cluster: EtcdCluster,
+  order: ClaimOrder,
+  reader: StorageReader,
+  defaultImage: string,
+): Job {
+  const { id, token, after, revision, bump } = order;
+  const command = [
+    "claim",
+    ...flagsOf({ cluster: sideOf(cluster), otherSide: otherSideOf(cluster), id, token, after }),
+    ...(order.isAdopted ? ["--adopted"] : []),
+    ...(order.isForced ? ["--force"] : []),
+  ];
+  const build = (more: readonly string[]): Job =>
+    buildLookUpJob(cluster, cluster, { ...reader, command: [...command, ...more] }, defaultImage);
+  return {
+    ...build(flagsOf({ revision, bumpRevision: bump, clusterId: cluster.status?.clusterID })),
+    metadata: { ...build([]).metadata, name: claimJobName(cluster) },
+  };
+}

@@ -1,0 +1,72 @@
+/** Gives up a side's members, so that it begins again from the storage. */
+
+import { hasFormed } from "../../../types/index.ts";
+import { seedJobName } from "../../objects/index.ts";
+import { deleteStep, type Facts, stepPlan } from "../facts.ts";
+import { stopAll } from "../members/hibernation.ts";
+import { refusingTurn } from "../turns/claims.ts";
+import type { LatchSet, Plan, PlanReason } from "../types.ts";
+
+/** What status knows of the members and their data. Certificates, addresses, users and defaults stay. */
+const forgotten = [
+  "clusterID",
+  "ancestors",
+  "bootstrapped",
+  "startedEmpty",
+  "import",
+  "incident",
+  "hibernation",
+  "turn",
+  "handover",
+  "demotion",
+  "joining",
+  "removing",
+  "replacing",
+  "failedTemplate",
+  "provenTemplate",
+  "upgradeImage",
+  "members",
+  "endpoints",
+  "leader",
+  "replicas",
+  "quota",
+] as const;
+
+/** The old volumes then have another token, and are detached. */
+export function withoutMembers({ context: { fresh } }: Facts): LatchSet {
+  return {
+    ...Object.fromEntries(forgotten.map((field) => [field, undefined])),
+    clusterToken: fresh.token,
+    lineage: fresh.token,
+    seed: fresh.member,
+  };
+}
+
+/** Also stops the seed of a transition, and deletes the seed Jobs. Keeps every volume. */
+export function stopEverything(f: Facts, reason: PlanReason): Plan | undefined {
+  const members = [...f.members, ...(f.observed.next?.members ?? [])];
+  const stopping = stopAll({ ...f, members }, reason, false);
+  const { name = "", job } = members.find((m) => m.job?.deleting === false) ?? {};
+  if (stopping !== undefined || job === undefined) return stopping;
+  return stepPlan(
+    deleteStep("Job", seedJobName(name), job.uid),
+    reason,
+    `deleting the seed Job of ${name}`,
+  );
+}
+
+/**
+ * A seed whose claim is refused has taken no write. If the storage had chosen its data, the storage is
+ * asked again. Data that the user has chosen is given up only by consent.
+ */
+export function startOver(f: Facts): Plan | undefined {
+  const rival = hasFormed(f.status) ? undefined : refusingTurn(f);
+  if (rival === undefined || f.intent.kind !== "Pair") return undefined;
+  const { start, lastTurn } = f.status.pair ?? {};
+  if (start !== "Standby" && lastTurn === undefined && f.intent.keep !== "other") return undefined;
+  const set = { ...withoutMembers(f), transition: undefined, pair: {} };
+  const message = `turn ${rival.number} was taken before ${f.status.seed} could serve: keeping its volume aside, and asking the storage again`;
+  return (
+    stopEverything(f, "ClaimingTurn") ?? stepPlan({ kind: "latch", set }, "ClaimingTurn", message)
+  );
+}

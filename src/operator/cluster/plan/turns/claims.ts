@@ -1,0 +1,160 @@
+/** Finds the claim that a side of a pair has to make, and its Job. See src/operator/cluster/DESIGN.md#claims. */
+
+import type { NewestTurn } from "../../../../backup/index.ts";
+import {
+  type ClusterTurn,
+  type EtcdBackupSchedule,
+  isClosed,
+  type Job,
+  lostTurn,
+  type Transition,
+  turnScope,
+} from "../../../types/index.ts";
+import {
+  annotationTemplate,
+  buildClaimJob,
+  type ClaimOrder,
+  claimId,
+  revisionBump,
+  selectsMembers,
+} from "../../objects/index.ts";
+import type { ObservedLookUp, ObservedMember } from "../../observe/types.ts";
+import { type Facts, msSince, stepPlan } from "../facts.ts";
+import type { PairIntent } from "../intent/types.ts";
+import { isBeforeSwitch, isUnderWay } from "../recovery/phases.ts";
+import { pairRestore } from "../switchover/pair-storage.ts";
+import type { Plan } from "../types.ts";
+
+/** An archiver's report may be older than the side's claim, but not by this much. */
+const reportLagMsMax = 300_000;
+
+/** A set of members that no client may reach before its claim. */
+export interface NewMembers extends ClaimOrder {
+  readonly pair: PairIntent;
+  /** Undefined for adopted volumes. */
+  readonly seed: ObservedMember | undefined;
+  readonly transition: Transition | undefined;
+}
+
+export const turnSchedule = ({ intent }: Facts): EtcdBackupSchedule | undefined =>
+  intent.kind === "Pair" && typeof intent.schedule === "object" ? intent.schedule : undefined;
+
+export function newMembers(f: Facts): NewMembers | undefined {
+  const { intent: pair, status } = f;
+  if (pair.kind !== "Pair") return undefined;
+  const transition =
+    status.transition && isUnderWay(status.transition) ? status.transition : undefined;
+  const next = transition && isBeforeSwitch(f, transition) ? transition : undefined;
+  const isAdopted = next === undefined && status.seed === undefined;
+  if (next === undefined && status.clusterID !== undefined) return undefined;
+  if (isAdopted && selectsMembers(f.cluster, f.observed.clientService)) return undefined;
+  const members = next ? f.observed.next?.members : f.members;
+  const seed = members?.find(({ name }) => name === (next ?? status).seed);
+  if (!isAdopted && seed?.volume?.joinOrder === undefined) return undefined;
+  const token = next?.token ?? status.clusterToken ?? "";
+  const id = claimId(f.cluster, token);
+  const overtaken = pair.force?.claim === id ? pair.force.turn : undefined;
+  const continues = isAdopted || seed?.job?.report?.handover !== undefined;
+  return {
+    pair,
+    seed,
+    transition,
+    id,
+    token,
+    isAdopted,
+    revision: seed?.probe?.revision,
+    bump: continues ? 0 : revisionBump(transition?.restore ?? {}),
+    after: overtaken ?? (next ? undefined : status.pair?.lastTurn),
+  };
+}
+
+/** The claim of members that serve already. The archiver's report shows that the image, the definitions and the storage allow one. */
+export function lateClaim(f: Facts): ClaimOrder | undefined {
+  const schedule = turnSchedule(f);
+  const newest = schedule?.status?.archive?.turn;
+  const { intent: pair, cluster } = f;
+  const { clusterID, clusterToken: token = "", turn: own } = f.status;
+  if (pair.kind !== "Pair" || !schedule || !newest || clusterID === undefined) return undefined;
+  if (isClosed(cluster) || newMembers(f) !== undefined) return undefined;
+  const id = claimId(cluster, token);
+  const order = { id, token, revision: f.leader?.probe?.revision, bump: 0, after: undefined };
+  if (lostTurn(cluster, schedule) !== undefined) {
+    const isConsented = pair.force?.claim === id && pair.force.turn === newest.number;
+    return isConsented ? { ...order, after: newest.number } : undefined;
+  }
+  // If the spec has named the other side since the consent, that side's turn may be the later one.
+  if (own && own.number === undefined)
+    return { ...order, id: own.claim, isForced: own.forced === true && !pair.defers };
+  if (own?.scope !== turnScope(cluster, schedule))
+    return newest.number === 0 || newest.side === pair.side ? order : undefined;
+  const isMissing =
+    newest.number < (own.number ?? 0) && msSince(f, own.confirmedAt) > reportLagMsMax;
+  return isMissing ? { ...order, id: own.claim } : undefined;
+}
+
+function wantedJob(f: Facts, order: ClaimOrder | undefined): Job | undefined {
+  const schedule = turnSchedule(f);
+  if (order === undefined || schedule === undefined) return undefined;
+  const { source, job } = pairRestore(f.cluster, schedule);
+  const reader = { storage: source.location, ...(job && { job }) };
+  return buildClaimJob(f.cluster, order, reader, f.context.defaultImage);
+}
+
+/** The Job, if it runs this claim with the present settings. */
+export function jobOfClaim(f: Facts, order: ClaimOrder | undefined): ObservedLookUp | undefined {
+  const job = f.observed.claimJob;
+  if (job === undefined || job.deleting) return undefined;
+  const digest = wantedJob(f, order)?.metadata.annotations?.[annotationTemplate];
+  return job.digest === digest ? job : undefined;
+}
+
+/** The turn that keeps the new members from serving. */
+export const refusingTurn = (f: Facts): NewestTurn | undefined =>
+  jobOfClaim(f, newMembers(f))?.report?.rival;
+
+/** A pod on a dead node must not hold up the next claim. Whatever it still writes is a claim of this side. */
+const deleteJob = ({ name, uid }: ObservedLookUp): Plan =>
+  stepPlan(
+    { kind: "delete", target: "Job", name, uid, leavesPods: true },
+    "CleaningUp",
+    `deleting Job ${name}`,
+  );
+
+/** Creates the Job, or replaces one that has ended. Call it only while the claim has no usable result. */
+export function runClaimJob(f: Facts, order: ClaimOrder): Plan | undefined {
+  const job = f.observed.claimJob;
+  if (job !== undefined) {
+    const hasEnded = job.state !== "running" || job.report?.outcome === "Succeeded";
+    return hasEnded && !job.deleting ? deleteJob(job) : undefined;
+  }
+  const object = wantedJob(f, order);
+  return object && stepPlan({ kind: "create", object }, "ClaimingTurn", "claiming the pair's turn");
+}
+
+export function removeClaimJob(f: Facts): Plan | undefined {
+  const job = f.observed.claimJob;
+  if (job === undefined || job.deleting) return undefined;
+  const order = f.status.demotion ? undefined : (newMembers(f) ?? lateClaim(f));
+  return jobOfClaim(f, order) ? undefined : deleteJob(job);
+}
+
+/** For status.turn. */
+export function heldTurn(f: Facts, claim: string, number: number): ClusterTurn {
+  const schedule = turnSchedule(f);
+  const scope = schedule && { scope: turnScope(f.cluster, schedule) };
+  return { claim, number, ...scope, confirmedAt: f.context.now };
+}
+
+/** It only takes steps, because members that serve never wait for the storage. */
+export function claimLate(f: Facts): Plan | undefined {
+  const order = lateClaim(f);
+  if (order === undefined) return undefined;
+  const { claimed, rival, message = "" } = jobOfClaim(f, order)?.report ?? {};
+  if ((claimed ?? rival) === undefined) return runClaimJob(f, order);
+  const turn = claimed && heldTurn(f, order.id, claimed.number);
+  const own = f.status.turn;
+  const isKnown =
+    own?.claim === turn?.claim && own?.number === turn?.number && own?.scope === turn?.scope;
+  if (isKnown && (rival || msSince(f, own?.confirmedAt) <= reportLagMsMax)) return undefined;
+  return stepPlan({ kind: "latch", set: { turn } }, "ClaimingTurn", message);
+}

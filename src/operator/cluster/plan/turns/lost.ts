@@ -1,0 +1,63 @@
+/** Reports a side whose turn another has taken, and closes it. See src/operator/cluster/DESIGN.md#claims. */
+
+import type { NewestTurn } from "../../../../backup/index.ts";
+import {
+  howToConsent,
+  isClosed,
+  lostTurn,
+  otherSideOf,
+  type Problem,
+} from "../../../types/index.ts";
+import { claimId } from "../../objects/index.ts";
+import { type Facts, stepPlan } from "../facts.ts";
+import type { Plan } from "../types.ts";
+import { lateClaim, newMembers, refusingTurn, turnSchedule } from "./claims.ts";
+
+/** As the Job of a claim or the archiver reports it. */
+export function rivalTurn(f: Facts): NewestTurn | undefined {
+  const schedule = turnSchedule(f);
+  return refusingTurn(f) ?? (schedule && lostTurn(f.cluster, schedule));
+}
+
+export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
+  const rival = f.status.demotion ? undefined : rivalTurn(f);
+  if (rival === undefined) return undefined;
+  const { cluster } = f;
+  const other = otherSideOf(cluster);
+  const members = newMembers(f);
+  const id = members?.id ?? claimId(cluster, f.status.clusterToken);
+  const toServe = isClosed(cluster)
+    ? howToConsent("reopen", cluster)
+    : howToConsent("force", cluster, `force-${id}-${rival.number}`);
+  const cause =
+    rival.side === undefined
+      ? `the claim of turn ${rival.number} is damaged`
+      : `${rival.side === other ? other : "another cluster of this name"} has taken turn ${rival.number}`;
+  const state = isClosed(cluster)
+    ? "is closed"
+    : members
+      ? "does not let its new members serve"
+      : "must not serve";
+  const message = `choose the side that goes on: ${cause}, so this side ${state}. To give up the writes that only this side has, move the clients to ${other}, and ${f.intent.advice.toFollow}. To go on here without the writes of ${other}, make sure that no client uses it, and ${toServe}`;
+  return { reason: "TurnLost", message };
+}
+
+/**
+ * Closes a side that has lost its turn. A wrong close would stop the only side that serves, so the spec,
+ * both claims and the other side's growing log must all agree (src/backup/turns/DESIGN.md#losing-a-turn).
+ * For example, a standby is promoted in a drill and deleted, and Git is later rolled back to the drill's
+ * manifest. The spec and the claims then name the other side, but its log no longer grows.
+ */
+export function fence(f: Facts): Plan | undefined {
+  const schedule = turnSchedule(f);
+  const rival = schedule && lostTurn(f.cluster, schedule);
+  const { record } = f.observed.handover ?? {};
+  if (f.intent.kind !== "Pair" || !f.intent.defers || f.status.turn === undefined) return undefined;
+  if (!rival?.claimed || !rival.storing || lateClaim(f) !== undefined) return undefined;
+  if (record === undefined || record.phase === "Closed" || f.status.demotion) return undefined;
+  // The members refuse to close while one is missing, and the refused step would block its repair.
+  if (f.members.some((m) => m.peer !== undefined && m.probe === undefined)) return undefined;
+  const id = `lost-${f.status.clusterID}-${record.index}`;
+  const message = `closing the cluster: ${rival.side} serves in turn ${rival.number}`;
+  return stepPlan({ kind: "close", id, after: record.index }, "Closed", message);
+}
