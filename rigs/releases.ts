@@ -28,3 +28,6 @@ export const releaseBeforePairs = "bd4c2e9e";
 
 /** The last release in which OpenSSL alone judges certificates. */
 export const releaseBeforeTrust = releases[4];
+
+/** The last release whose pairs claim no turns. */
+export const releaseBeforeClaims = releases[4];

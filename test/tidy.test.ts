@@ -231,7 +231,7 @@ const layersByFolder = {
     ["graph"],
     ["choice"],
     ["look-up", "retention", "cluster", "flags"],
-    ["restore", "identity"],
+    ["restore", "identity", "turns"],
     ["verify"],
     ["save", "archiver", "standby", "switchover", "reading"],
     ["run.ts"],

@@ -90,7 +90,7 @@ export interface Claimant {
   readonly token: string;
 }
 
-export interface ClaimOptions extends PairNames, Claimant, Pick<SourceCluster, "clusterId"> {
+export interface TurnClaimOptions extends PairNames, Claimant, Pick<SourceCluster, "clusterId"> {
   readonly kind: "claim";
   /** The members' present revision, if one has answered. */
   readonly revision?: number;
@@ -231,7 +231,7 @@ export type CommandOptions =
   | StandbyOptions
   | HandOverOptions
   | ReopenOptions
-  | ClaimOptions
+  | TurnClaimOptions
   | VerifyOptions
   | NewestOptions
   | { readonly kind: "delete"; readonly key: string; readonly lineage: string };

@@ -2,7 +2,7 @@
 
 import { quoted } from "../../lib/text/quoted.ts";
 import { handoverIdPattern } from "../archive-types.ts";
-import type { ClaimOptions, HandOverOptions, PairQuestion, ReopenOptions } from "../options.ts";
+import type { HandOverOptions, PairQuestion, ReopenOptions, TurnClaimOptions } from "../options.ts";
 import type { Variables } from "../storage/kind.ts";
 import { choiceOf, claimantOf, named, optional, pairNamesOf } from "./recurring.ts";
 import { defaultBump } from "./restoring.ts";
@@ -52,7 +52,7 @@ function reopeningPairOf(flags: FlagValues, env: Variables): ReopenOptions["pair
   return names && claimant && { ...names, ...claimant };
 }
 
-export function claimOptions(flags: FlagValues): ClaimOptions {
+export function claimOptions(flags: FlagValues): TurnClaimOptions {
   for (const flag of ["cluster", "other-side"]) named(flag, flags.required(flag));
   return {
     kind: "claim",

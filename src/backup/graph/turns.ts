@@ -116,14 +116,16 @@ export function isSoleHolder(sides: readonly StoredSide[], name: string): boolea
   return holders.length === 1 && holders[0] === name;
 }
 
-/** The cluster with the newest data that can be restored, and that nobody has given up. */
+/** The cluster with the newest data that can be restored. One that the user has given up comes last. */
 export function newestAmong(sides: readonly StoredSide[], holder: string): LastCluster | undefined {
   const restorable = (side: StoredSide): StoredByCluster[] =>
     storedSinceTakeover(side, sides).filter((it) => it.isRestorable);
-  const rank = ({ side, end }: LastCluster): number => (end ? 0 : side === holder ? 2 : 1);
+  const rank = ({ side, end }: LastCluster): number => {
+    if (end !== undefined) return end.abandons === undefined ? 1 : 0;
+    return side === holder ? 3 : 2;
+  };
   return sides
     .flatMap((it) => lastClusterOf(it, restorable(it)) ?? [])
-    .filter(({ end }) => end?.abandons === undefined)
     .sort((a, b) => rank(a) - rank(b) || a.revision - b.revision)
     .at(-1);
 }

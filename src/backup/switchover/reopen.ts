@@ -205,7 +205,7 @@ async function claimBump(
 export async function claimReopening(
   { pair, ifVoided, revisionBump: bump }: ReopenOptions,
   revision: number,
-  { destination, nowMs }: Job,
+  { destination, nowMs }: Pick<Job, "destination" | "nowMs">,
 ): Promise<number> {
   if (pair === undefined) return revision;
   const { side, otherSide, ...claimant } = pair;

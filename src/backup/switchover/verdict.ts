@@ -83,6 +83,10 @@ function assertWhole(sides: Sides, uri: string): void {
   const [newest, open] = [newestAmong(sides, own.name), openClusterOf(own, sides)];
   const lack = `${own.name} has served last, but ${uri} has no verified backup of that data.`;
   if (newest === undefined) throw new BackupError("NoVerifiedBackup", lack);
+  if (newest.end?.abandons !== undefined) {
+    const left = `Only the state of ${newest.side} at revision ${newest.revision} can be restored, which you had given up.`;
+    throw new BackupError("ArtifactMissing", `${lack} ${left}`);
+  }
   // A log without entries shows no revision, and writes may have come before it.
   if (newest.end === undefined || open === undefined || open.revision === newest.revision) return;
   const loss = `Only the state of ${newest.side} at revision ${newest.revision} can be restored, without any later writes.`;

@@ -3,20 +3,22 @@
 import { BackupError } from "../errors.ts";
 import type { PairTurn } from "../graph/index.ts";
 import type { Job } from "../job.ts";
-import type { ClaimOptions } from "../options.ts";
+import type { TurnClaimOptions } from "../options.ts";
 import { orFailure } from "../storage/patience.ts";
 import type { JobReport } from "../types.ts";
 import { claimTurn, takenText } from "./claim.ts";
 import { describeNewest } from "./read.ts";
 
+type ClaimJob = Pick<Job, "destination" | "nowMs" | "steps" | "signal">;
+
 /** Clients may be waiting, and only a failure makes the operator offer a consent. So it does not wait for long. */
-export async function runClaim(options: ClaimOptions, job: Job): Promise<JobReport> {
+export async function runClaim(options: TurnClaimOptions, job: ClaimJob): Promise<JobReport> {
   const report = await orFailure(attempt(options, job), job.signal);
   if (report instanceof BackupError) throw report;
   return report;
 }
 
-function mayFollow(options: ClaimOptions, newest: PairTurn, wasOvertaken: boolean): boolean {
+function mayFollow(options: TurnClaimOptions, newest: PairTurn, wasOvertaken: boolean): boolean {
   if (options.isForced) return !wasOvertaken;
   if (options.after !== undefined) return newest.number <= options.after;
   if (newest.side !== options.side) return false;
@@ -25,8 +27,8 @@ function mayFollow(options: ClaimOptions, newest: PairTurn, wasOvertaken: boolea
 }
 
 async function attempt(
-  options: ClaimOptions,
-  { destination, nowMs, steps }: Job,
+  options: TurnClaimOptions,
+  { destination, nowMs, steps }: ClaimJob,
 ): Promise<JobReport> {
   const { side, otherSide, id, token, revision, bump } = options;
   const pair = { destination, side, otherSide };

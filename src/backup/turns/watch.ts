@@ -22,23 +22,29 @@ interface LogTail {
 export class TurnWatch {
   readonly #pair: PairStore;
   readonly #clusterId: bigint | undefined;
+  readonly #monotonicMs: () => number;
   #newest: NewestTurn | undefined;
   /** Known only while the other side has the newest turn. */
   #tail: LogTail | undefined;
-  /** Both by performance.now(). */
+  /** Both by the monotonic clock. */
   #polledAt = Number.NEGATIVE_INFINITY;
   #grewAt = Number.NEGATIVE_INFINITY;
   /** This side has overtaken a claim of the other side, which learns that by itself. */
   hasOvertaken = false;
 
-  constructor(pair: PairStore, clusterId: bigint | undefined) {
+  constructor(
+    pair: PairStore,
+    clusterId: bigint | undefined,
+    monotonicMs = (): number => performance.now(),
+  ) {
+    this.#monotonicMs = monotonicMs;
     this.#pair = pair;
     this.#clusterId = clusterId;
   }
 
   /** Undefined while the storage gives no answer. */
   get newest(): NewestTurn | undefined {
-    const now = performance.now();
+    const now = this.#monotonicMs();
     if (this.#newest === undefined || now - this.#polledAt > freshMs) return undefined;
     return { ...this.#newest, ...(now - this.#grewAt <= freshMs && { storing: true }) };
   }
@@ -59,14 +65,15 @@ export class TurnWatch {
     const newest = await describeNewest(this.#pair, turns, this.#clusterId);
     const before = this.#tail;
     const tail = newest.side === otherSide ? await this.#readTail() : undefined;
-    const now = performance.now();
+    const now = this.#monotonicMs();
     // After a longer pause, the new segments may be of a side that has stopped since.
     const isContinuous = newest.number === this.#newest?.number && now - this.#polledAt <= freshMs;
     const firstRevision = turns.all.at(-1)?.claim?.revision ?? 0;
     const segment = tail?.segment;
+    // A history without entries has revision 0. That is usual here, because the clients have not moved yet.
+    const isOfTurn = segment !== undefined && (segment.revision || firstRevision) >= firstRevision;
     if (!isContinuous) this.#grewAt = Number.NEGATIVE_INFINITY;
-    else if (segment && segment !== before?.segment && segment.revision >= firstRevision)
-      this.#grewAt = now;
+    else if (isOfTurn && segment !== before?.segment) this.#grewAt = now;
     this.#newest = newest;
     this.#tail = tail;
     this.#polledAt = now;

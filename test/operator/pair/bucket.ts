@@ -1,15 +1,20 @@
-/** The storage of a pair, and the look-up that reads it. The product's own code decides whose turn it is. */
+/** The storage of a pair. Claims and outcomes are real objects, and the product's own code decides whose turn it is. */
 
-import type { HandoverNote } from "../../../src/backup/archive/index.ts";
+import { encodeJson } from "../../../src/backup/archive/history-record.ts";
+import { claimHandover, pairTakeovers } from "../../../src/backup/archive/index.ts";
+import { historyKey, newSegmentKey } from "../../../src/backup/archive/names.ts";
 import {
-  holdersAmong,
-  lastClusterOf,
-  newestAmong,
+  lastClaimant,
+  type PairTurns,
   type StoredByCluster,
   type StoredSide,
-} from "../../../src/backup/graph/turns.ts";
+} from "../../../src/backup/graph/index.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
+import type { PairQuestion } from "../../../src/backup/options.ts";
+import { recordChoice, verdictOf } from "../../../src/backup/switchover/verdict.ts";
+import { readTurns } from "../../../src/backup/turns/read.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
+import { MemoryDestination } from "../../backup/memory-destination.ts";
 import { failure, success } from "../backup-records.ts";
 
 export const sides = ["ns/a", "ns/b"] as const;
@@ -30,85 +35,122 @@ export interface Archived extends StoredByCluster, Data {
   readonly record: HandoverRecord;
 }
 
-export class Bucket {
+export class Bucket extends MemoryDestination {
   isDown = false;
   /** By cluster ID, the oldest first. */
   readonly histories = new Map<string, Archived>();
   /** The volume that has answered, by source and handover. */
   readonly answers = { "ns/a": new Map<string, string>(), "ns/b": new Map<string, string>() };
-  readonly outcomes = {
-    "ns/a": new Map<string, HandoverNote>(),
-    "ns/b": new Map<string, HandoverNote>(),
-  };
-  #names = 0;
-
-  /** Eight characters that neither side has had. */
-  uniqueName(): string {
-    return String(10_000_000 + ++this.#names);
-  }
+  /** Runs between a claimant's read and its write. */
+  beforeClaim = async (): Promise<void> => {};
+  /** The key of each history's last segment. */
+  readonly #segments = new Map<string, string>();
+  #stored = 0;
 
   get restorable(): Archived[] {
     return [...this.histories.values()].filter((it) => it.isRestorable);
   }
 
-  get nextTurn(): number {
-    return sides.reduce((sum, side) => sum + this.outcomes[side].size, 1);
+  get claimKeys(): string[] {
+    return this.keys.filter((key) => key.includes("/turn-"));
   }
 
-  /** A conditional write. Returns the outcome that has won. */
-  claim(side: Side, id: string, note: HandoverNote): HandoverNote {
-    const first = this.outcomes[side].get(id) ?? note;
-    this.outcomes[side].set(id, first);
-    return first;
+  pairOf(side: Side) {
+    return { destination: this, side, otherSide: otherThan(side) };
   }
 
-  /** One run of `newest --other-side`. A backup's key is its cluster's ID. */
-  lookUp(own: Side, flags: readonly string[]): JobReport {
-    if (this.isDown) return failure("DestinationUnreachable");
-    const other = otherThan(own);
-    for (const id of this.answers[own].keys()) this.claim(own, id, { says: "Voided" });
-    const keepsOwn = flags.includes("--keep=own");
-    if (keepsOwn && this.#holders.includes(other) && !this.#canFollow(other)) this.#abandon(other);
-    if (flags.includes("--keep=other") && this.#holders.length > 1) this.#abandon(own);
-    const [holder, rival] = this.#holders;
-    if (rival !== undefined) return failure("SidesDiverged");
-    if (this.#canFollow(other)) return { ...done, follows: true };
-    if (holder === undefined && (keepsOwn || flags.includes("--may-begin")))
-      return { ...done, empty: true };
-    if (holder !== own) return failure("OtherSideSilent");
-    const newest = newestAmong(this.#sides, own);
-    if (newest === undefined) return failure("NoVerifiedBackup");
-    const last = lastClusterOf(this.#read(own));
-    const lacksBase = newest.end && last && !last.end && last.revision > newest.revision;
-    if (lacksBase && !keepsOwn) return failure("ArtifactMissing");
-    return success({ key: newest.clusterID, revision: newest.revision });
+  placeOf(side: Side) {
+    return { destination: this, prefix: `${side}/` };
   }
 
-  #read(name: Side): StoredSide {
+  turns(): Promise<PairTurns> {
+    return readTurns(this.pairOf("ns/a"));
+  }
+
+  override async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
+    if (key.includes("/turn-")) await this.beforeClaim();
+    await super.writeSmall(key, bytes);
+  }
+
+  /** A history gets its base with its second segment, unless it is the pair's first. */
+  store(state: Omit<Archived, "sequence" | "isRestorable">): void {
+    const { side, clusterID: id, revision } = state;
+    const known = this.histories.get(id);
+    const sequence = known?.sequence ?? this.histories.size + 1;
+    this.histories.set(id, {
+      ...state,
+      sequence,
+      isRestorable: known !== undefined || sequence === 1,
+    });
+    if (known === undefined) this.plant(historyKey(`${side}/`, id), historyRecord(id, sequence));
+    const last = ++this.#stored;
+    const name = { after: 0, last, endMs: last, dueMs: last, level: 0, revision };
+    const key = newSegmentKey(`${side}/`, id, name);
+    this.objects.delete(this.#segments.get(id) ?? "");
+    this.#segments.set(id, key);
+    this.plant(key, new Uint8Array());
+  }
+
+  /** One run of `newest --other-side`. A backup's key is its cluster's ID. Rejects with BackupError. */
+  async lookUp(own: Side, question: PairQuestion, knowsTurns: boolean): Promise<JobReport> {
+    for (const id of this.answers[own].keys())
+      await claimHandover(this.placeOf(own), id, "outcome", { says: "Voided" });
+    const read = async () => {
+      const turns = knowsTurns ? await this.turns() : undefined;
+      return {
+        turns,
+        sides: [await this.#read(own, turns), await this.#read(otherThan(own), turns)] as const,
+      };
+    };
+    if (question.keep) await recordChoice(this.pairOf(own), await read(), question.keep);
+    const { sides: found, turns } = await read();
+    const verdict = verdictOf(found, question, this.uri);
+    const seen = turns && { lastTurn: turns.lastNumber };
+    if (verdict.kind === "Wait") return failure("OtherSideSilent");
+    if (verdict.kind === "Follow") return { ...done, follows: true };
+    if (verdict.kind === "Begin") return { ...done, empty: true, ...seen };
+    if (verdict.newest === undefined) return failure("NoVerifiedBackup");
+    const { clusterID: key, revision } = verdict.newest;
+    return { ...success({ key, revision, sha256: "0".repeat(64) }), ...seen };
+  }
+
+  async #read(name: Side, turns: PairTurns | undefined): Promise<StoredSide> {
     return {
       name,
       stored: [...this.histories.values()].filter((it) => it.side === name),
-      takeovers: [...this.outcomes[name].values()].filter((it) => it.says === "Taken"),
+      takeovers: await pairTakeovers(this.placeOf(name), otherThan(name)),
+      isLastClaimant: turns !== undefined && lastClaimant(turns) === name,
     };
   }
+}
 
-  get #sides(): StoredSide[] {
-    return sides.map((it) => this.#read(it));
+const historyRecord = (id: string, sequence: number): Uint8Array =>
+  encodeJson({
+    format: "quoin-archive-history/v1",
+    id,
+    clusterID: id,
+    lineage: id,
+    beginTime: new Date(sequence).toISOString(),
+    cause: "First",
+    intervalMs: 10_000,
+    start: { index: 1, term: 1, checksum: 0 },
+  });
+
+/** What the sides share. A mistyped prefix is a bucket of its own. */
+export class Surroundings {
+  readonly #buckets = new Map<string, Bucket>();
+  #names = 0;
+  nowMs = Date.parse("2026-01-01T00:00:00Z");
+
+  bucket(prefix = "p"): Bucket {
+    const bucket = this.#buckets.get(prefix) ?? new Bucket();
+    this.#buckets.set(prefix, bucket);
+    bucket.nowMs = this.nowMs;
+    return bucket;
   }
 
-  get #holders(): string[] {
-    return holdersAmong(this.#sides);
-  }
-
-  #canFollow(other: Side): boolean {
-    const newest = newestAmong(this.#sides, other);
-    return String(this.#holders) === other && newest?.side === other && newest.end === undefined;
-  }
-
-  #abandon(loser: Side): void {
-    const last = lastClusterOf(this.#read(loser));
-    const { clusterID: abandons = "none", revision = 0 } = (last?.end ? undefined : last) ?? {};
-    const [standby, turn] = [otherThan(loser), this.nextTurn];
-    this.claim(loser, `chosen-${turn}`, { says: "Taken", standby, abandons, revision, turn });
+  /** Eight characters that neither side has had. */
+  uniqueName(): string {
+    return String(10_000_000 + ++this.#names);
   }
 }

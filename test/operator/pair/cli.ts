@@ -3,4 +3,4 @@
 import { searchSeeds } from "../seed-search.ts";
 import { playSeed } from "./sweep.ts";
 
-searchSeeds(playSeed);
+await searchSeeds(playSeed);

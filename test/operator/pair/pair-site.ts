@@ -1,10 +1,26 @@
-/** One side of a pair. Its Jobs and its archiver move data through the bucket, as their flags say. */
+/** One side of a pair. Its Jobs and its archiver move data through the bucket, as their flags and variables say. */
 
-import { anyHandover, type JobReport } from "../../../src/backup/index.ts";
-import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
+import { parseOptions } from "../../../rigs/backup-options.ts";
+import { claimHandover, readHandover } from "../../../src/backup/archive/index.ts";
+import {
+  BackupError,
+  features,
+  type JobReport,
+  type NewestTurn,
+} from "../../../src/backup/index.ts";
+import { Steps } from "../../../src/backup/job.ts";
+import type { HandOverOptions, JobOptions, ReopenOptions } from "../../../src/backup/options.ts";
+import { failureReport } from "../../../src/backup/report.ts";
+import { claimReopening } from "../../../src/backup/switchover/reopen.ts";
+import { runClaim } from "../../../src/backup/turns/command.ts";
+import { TurnWatch } from "../../../src/backup/turns/watch.ts";
+import { createLogger } from "../../../src/io/index.ts";
+import { reportedTurn } from "../../../src/operator/backup/plan/archive-status.ts";
+import { annotationTemplate, labelMember } from "../../../src/operator/cluster/objects/index.ts";
 import type { Observed, ObservedLookUp } from "../../../src/operator/cluster/observe/index.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
 import {
+  type EtcdBackupSchedule,
   type EtcdClusterSpec,
   isHandedOver,
   isStandby,
@@ -12,53 +28,97 @@ import {
 } from "../../../src/operator/types/index.ts";
 import { failure, schedule } from "../backup-records.ts";
 import { SharedStorage, Site } from "../switchover/site.ts";
-import { type Archived, type Bucket, type Data, done, otherThan, type Side } from "./bucket.ts";
+import { Refused } from "../world.ts";
+import { type Bucket, type Data, done, otherThan, type Side, type Surroundings } from "./bucket.ts";
+import { bumped, type Replica, StandbyPod } from "./standby-pod.ts";
 
 const bump = 1_000_000_000;
-
-/** What a standby has on its volume. */
-interface Replica {
-  held?: Archived | undefined;
-  end?: "Taken" | "Promoted";
-}
+const logger = createLogger({ write: () => {} });
+const storageJobs = ["lookUpJob", "claimJob"] as const;
+export const slowParts = [...storageJobs, "job", "seedJob", "archiver"] as const;
 
 export class PairSite extends Site {
   readonly side: Side;
-  readonly bucket: Bucket;
+  readonly #around: Surroundings;
+  /** Of its schedule. */
+  prefix = "p";
+  /** Only this side cannot reach the storage. */
+  isCutOff = false;
+  /** False for an image from before claims. */
+  knowsTurns = true;
+  /** These stand still. */
+  readonly slow = new Set<(typeof slowParts)[number]>();
   lookUpJob: ObservedLookUp | undefined;
+  claimJob: ObservedLookUp | undefined;
   /** Whether IfSourceStopped promotes. */
   isSourceStopped = false;
-  #lookUpFlags: readonly string[] = [];
-  #seedFlags: readonly string[] = [];
-  /** By cluster ID. */
+  /** By token: when a claim last succeeded, and where. */
+  readonly confirmed = new Map<string, { readonly atMs: number; readonly bucket: Bucket }>();
+  /** By the Job's field, or its member. */
+  readonly #options = new Map<string, JobOptions>();
+  /** By the Job's UID: when it was created or has ended. */
+  readonly #activeMs = new Map<string, number>();
+  /** By token. */
   readonly #data = new Map<string, Data>();
   /** By the volume's UID. */
   readonly #replicas = new Map<string, Replica>();
+  #standby: StandbyPod | undefined;
+  #recoveryBump = 0;
+  #commandReport: JobReport | undefined;
+  #watch: { readonly settings: string; readonly turns: TurnWatch } | undefined;
+  #turn: NewestTurn | undefined;
 
-  constructor(side: Side, bucket: Bucket, spec: Partial<EtcdClusterSpec>) {
+  constructor(side: Side, around: Surroundings, spec: Partial<EtcdClusterSpec>) {
     super(side.replace("ns/", ""), new SharedStorage(), spec);
-    [this.side, this.bucket] = [side, bucket];
-    const metadata = { ...this.cluster.metadata, uid: bucket.uniqueName() };
-    this.cluster = { ...this.cluster, metadata };
+    this.side = side;
+    this.#around = around;
+    this.nowMs = around.nowMs;
+    this.recreate();
     const location = { ...schedule().spec.destination, cluster: otherThan(side) };
     this.bootstrapSource = { kind: "follow", location };
   }
 
+  /** Deletes the EtcdCluster with all but its volumes, and creates it again. */
+  recreate(): void {
+    const { status: _, metadata, ...cluster } = this.cluster;
+    this.cluster = { ...cluster, metadata: { ...metadata, uid: this.#around.uniqueName() } };
+    for (const objects of [
+      this.services,
+      this.sets,
+      this.pods,
+      this.jobs,
+      this.inspections,
+      this.confirmed,
+    ])
+      objects.clear();
+    this.budget = this.job = this.lookUpJob = this.claimJob = this.request = undefined;
+  }
+
   override next(prefix: string): string {
-    return prefix === "token" || prefix === "pvc" ? this.bucket.uniqueName() : super.next(prefix);
+    return prefix === "token" || prefix === "pvc" ? this.#around.uniqueName() : super.next(prefix);
   }
 
   override life(token: string): Site["present"] {
-    return Object.assign(super.life(token), { clusterId: `c${token.slice(1)}` });
+    const life = super.life(token);
+    life.revision ??= 1;
+    return Object.assign(life, { clusterId: `c0000000${token}` });
+  }
+
+  get bucket(): Bucket {
+    return this.#around.bucket(this.prefix);
+  }
+
+  get token(): string {
+    return this.cluster.status?.clusterToken ?? "";
   }
 
   get data(): Data {
-    return this.#data.get(this.present.clusterId) ?? { writes: "" };
+    return this.#data.get(this.token) ?? { writes: "" };
   }
 
   write(): void {
-    const writes = `${this.data.writes}${this.bucket.uniqueName()} `;
-    this.#data.set(this.present.clusterId, { ...this.data, writes });
+    const writes = `${this.data.writes}${this.#around.uniqueName()} `;
+    this.#data.set(this.token, { ...this.data, writes });
     this.present.revision = this.revision + 1;
   }
 
@@ -70,147 +130,261 @@ export class PairSite extends Site {
     return this.#replicas.get(this.seedVolume);
   }
 
+  get schedule(): EtcdBackupSchedule {
+    const destination = { s3: { bucket: "b", prefix: this.prefix } };
+    const archive = {
+      history: "h1",
+      ...(this.successor && { successor: this.successor }),
+      ...(this.#turn && { turn: this.#turn }),
+    };
+    return schedule({ continuous: {}, destination }, { archive });
+  }
+
   override observe(): Observed {
-    const { spec, status } = this.cluster;
-    const isRead = spec.pair !== undefined || status?.clusterID === undefined;
-    return { ...super.observe(), lookUpJob: isRead ? this.lookUpJob : undefined };
+    const seen = super.observe();
+    this.#turn = reportedTurn(this.schedule, this.cluster, this.#watch?.turns.newest);
+    const awaitsSource =
+      seen.standby && this.promote === "IfSourceStopped" && !this.isSourceStopped;
+    const aged = (job: ObservedLookUp | undefined) =>
+      job && { ...job, idleMs: this.nowMs - (this.#activeMs.get(job.uid) ?? 0) };
+    const closed =
+      this.records.get(this.cluster.status?.transition?.token ?? "")?.phase === "Closed";
+    const members = seen.next?.members.map((m) =>
+      closed && m.probe ? { ...m, probe: { ...m.probe, closed } } : m,
+    );
+    return {
+      ...seen,
+      ...(members && { next: { ...seen.next, members } }),
+      handover: { ...seen.handover, schedules: this.hasSchedule ? [this.schedule] : [] },
+      ...(awaitsSource && { standby: { ...seen.standby, report: { state: "AwaitingConsent" } } }),
+      lookUpJob: aged(this.lookUpJob),
+      claimJob: aged(this.claimJob),
+    };
   }
 
   override act(step: Step, version?: string): void {
-    const isJob = step.kind === "create" && step.object.kind === "Job";
-    const job = isJob ? (step.object as Job) : undefined;
-    const flags = job?.spec?.template.spec?.containers[0]?.args ?? [];
-    if (job && flags[1] === "newest") {
-      const { name, annotations } = job.metadata;
-      const digest = annotations?.[annotationTemplate] ?? "";
-      const fresh = { state: "running", controlled: true, deleting: false, idleMs: 0 } as const;
-      this.lookUpJob = { name, uid: this.next("job"), digest, ...fresh };
-      this.#lookUpFlags = flags;
-    } else if (step.kind === "delete" && step.uid === this.lookUpJob?.uid)
-      this.lookUpJob = { ...this.lookUpJob, deleting: true };
+    const deleted = storageJobs.find(
+      (field) => step.kind === "delete" && step.uid === this[field]?.uid,
+    );
+    if (deleted) this[deleted] = this[deleted] && { ...this[deleted], deleting: true };
+    else if (step.kind === "raiseRevision") this.#raise(step.member, step.revision);
+    else if (step.kind === "create" && step.object.kind === "Job") this.#createJob(step);
     else super.act(step, version);
-    if (flags[1] === "standby" || flags[1] === "restore") this.#seedFlags = flags;
+    // As the restore's controller does once it has copied the request's progress.
+    if (this.request?.request === this.cluster.status?.transition?.request)
+      this.request = undefined;
   }
 
-  /** One round of the archiver. A history gets its base in the second, unless it is the pair's first. */
-  archive(): void {
-    const { bucket, side, revision, record } = this;
-    if (isStandby(this.cluster)) this.successor = undefined;
+  /** The operator may be killed between the close and the reopening. */
+  #raise(member: string, revision: number): void {
+    const token = this.tokenOf(member);
+    const life = this.life(token);
+    const { phase, id, index = 0 } = this.records.get(token) ?? {};
+    if (phase === "Closed" && id !== "first-revision") throw new Refused("closed");
+    const record = {
+      id: "first-revision",
+      standby: "",
+      index: index + 1,
+      revision: life.revision ?? 1,
+    };
+    this.records.set(token, { ...record, phase: "Closed" });
+    if (this.isKilled()) throw new Refused("killed");
+    life.revision = Math.max(record.revision, revision);
+    this.records.set(token, { ...record, phase: "Reopened", revision: life.revision });
+  }
+
+  #createJob(step: Extract<Step, { kind: "create" }>): void {
+    const { metadata, spec } = step.object as Job;
+    const { args: [program, command = "", ...flags] = [], env = [] } =
+      spec?.template.spec?.containers[0] ?? {};
+    const field = ({ newest: "lookUpJob", claim: "claimJob" } as const)[
+      command as "newest" | "claim"
+    ];
+    if (field === undefined) super.act(step);
+    else {
+      const uid = this.next("job");
+      const digest = metadata.annotations?.[annotationTemplate] ?? "";
+      this[field] = {
+        name: metadata.name,
+        uid,
+        digest,
+        state: "running",
+        controlled: true,
+        deleting: false,
+        idleMs: 0,
+      };
+      this.#activeMs.set(uid, this.nowMs);
+    }
+    if (command === "force-new") this.#recoveryBump = Number(flags[0]?.split("=")[1]);
+    if (program !== "backup") return;
+    const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
+    const options = parseOptions(
+      [command, ...flags],
+      this.knowsTurns ? variables : {},
+    ) as JobOptions;
+    this.#options.set(field ?? metadata.labels?.[labelMember] ?? "job", options);
+    if (options.kind === "standby")
+      this.#standby = new StandbyPod(this.side, this.#bucketOf(options), options, () => this.nowMs);
+  }
+
+  #bucketOf({ destination }: JobOptions): Bucket {
+    return this.#around.bucket("prefix" in destination ? destination.prefix : undefined);
+  }
+
+  #reach(bucket: Bucket): Bucket | undefined {
+    return this.isCutOff || bucket.isDown ? undefined : bucket;
+  }
+
+  /** One round of the archiver. */
+  async archive(): Promise<void> {
+    const { side, revision, record } = this;
     const { clusterID } = this.cluster.status ?? {};
-    const runs = this.hasSchedule && this.hasQuorum() && !isHandedOver(this.cluster);
-    if (!runs || bucket.isDown || clusterID === undefined) return;
-    const known = bucket.histories.get(clusterID);
-    bucket.histories.set(clusterID, {
-      ...{ side, clusterID, history: clusterID, revision, record, ...this.data },
-      sequence: known?.sequence ?? bucket.histories.size + 1,
-      isRestorable: known !== undefined || bucket.histories.size === 0,
+    if (isStandby(this.cluster)) this.successor = this.#watch = undefined;
+    const bucket = this.#reach(this.bucket);
+    if (!this.hasSchedule || !bucket || clusterID === undefined || this.slow.has("archiver"))
+      return;
+    const settings = `${clusterID} ${this.prefix}`;
+    if (this.#watch?.settings !== settings && this.knowsTurns && this.cluster.spec.pair) {
+      const turns = new TurnWatch(bucket.pairOf(side), BigInt(`0x${clusterID}`), () => this.nowMs);
+      this.#watch = { settings, turns };
+    }
+    await this.#watch?.turns.poll();
+    if (!this.hasQuorum() || isHandedOver(this.cluster)) return;
+    bucket.store({ side, clusterID, history: clusterID, revision, record, ...this.data });
+    const heir = bucket.restorable.find(
+      (it) => it.side !== side && it.origin?.clusterID === clusterID,
+    );
+    const isFound = heir?.origin && !this.#watch?.turns.hasOvertaken;
+    this.successor = isFound ? { cluster: heir.side, revision: heir.origin.revision } : undefined;
+  }
+
+  /** One move of all pods. */
+  async move(): Promise<void> {
+    const [member = "", job] = [...this.jobs].find(([, it]) => !it.done) ?? [];
+    const result =
+      job &&
+      !this.slow.has("seedJob") &&
+      this.volumes.has(member) &&
+      (await this.#runSeedJob(member, job.command));
+    const isRunning = this.job?.state === "running" && this.hasQuorum() && !this.slow.has("job");
+    this.#commandReport = isRunning ? await this.#runHandoverJob() : undefined;
+    if (job && !result) this.jobs.delete(member);
+    this.turn();
+    if (job) this.jobs.set(member, job);
+    if (job?.report && result) {
+      const { handover: _, ...report } = job.report;
+      job.report = { ...report, ...result, features: this.#features };
+    }
+    for (const field of storageJobs) await this.#runStorageJob(field);
+  }
+
+  protected override runStandby(): boolean {
+    return true;
+  }
+
+  protected override runCommand(): JobReport | undefined {
+    return this.#commandReport;
+  }
+
+  get #features(): string[] {
+    return this.isTooOld
+      ? []
+      : Object.keys(features).filter((it) => it !== "turns" || this.knowsTurns);
+  }
+
+  /** Resolves to more fields for its report once it has filled the volume. */
+  async #runSeedJob(member: string, command: string): Promise<Partial<JobReport> | undefined> {
+    const token = this.tokenOf(member);
+    if (command === "util force-new") {
+      this.#data.set(token, this.data);
+      this.records.set(token, this.record);
+      this.life(token).revision = this.revision + this.#recoveryBump;
+    }
+    const options = command.startsWith("backup") ? this.#options.get(member) : undefined;
+    if (options === undefined) return {};
+    const bucket = this.#bucketOf(options);
+    if (options.kind === "restore") {
+      const origin = this.#reach(bucket)?.histories.get(String(options.source));
+      if (origin === undefined) return undefined;
+      this.restoreResult = bumped(bucket, origin, options);
+      this.#data.set(token, { writes: origin.writes, origin });
+      return {};
+    }
+    const replica = this.replica ?? { folder: this.seedVolume };
+    this.#replicas.set(this.seedVolume, replica);
+    const { isSourceStopped, promote = "" } = this;
+    await this.#standby?.round(replica, promote, {
+      isSourceStopped,
+      isBlind: !this.#reach(bucket),
     });
-    const heir = bucket.restorable.find((it) => it.origin?.clusterID === clusterID);
-    this.successor = heir?.origin && { cluster: heir.side, revision: heir.origin.revision };
-  }
-
-  override turn(): void {
-    const seedJob = [...this.jobs.values()].find((it) => !it.done);
-    if (seedJob?.command === "backup restore") {
-      const source = this.bucket.histories.get(this.#seedFlag("key") ?? "");
-      if (this.bucket.isDown || source === undefined) this.restoreResult = "DestinationUnreachable";
-      else this.#fill(source, bump);
-    }
-    super.turn();
-    const { held, end } = this.replica ?? {};
-    if (seedJob?.report && held && end === "Taken") {
-      const handover = { id: held.record.id, outcome: end, revision: held.revision };
-      seedJob.report = { ...seedJob.report, handover };
-    }
-    this.#runLookUp();
-  }
-
-  #seedFlag(name: string): string | undefined {
-    return this.#seedFlags.find((it) => it.startsWith(`--${name}=`))?.split("=")[1];
-  }
-
-  #fill(origin: Archived, added: number): void {
-    this.restoreResult = origin.revision + added;
-    this.#data.set(this.present.clusterId, { writes: origin.writes, origin });
+    const { held: origin, end, revision } = replica;
+    if (origin === undefined || revision === undefined) return undefined;
+    this.restoreResult = revision;
+    this.#data.set(token, { writes: origin.writes, origin });
+    const claimed = this.#standby?.claimed;
+    if (claimed) this.confirmed.set(token, { atMs: this.nowMs, bucket });
+    return {
+      ...(claimed && { claimed }),
+      ...(end === "Taken" && { handover: { id: origin.record.id, outcome: end, revision } }),
+    };
   }
 
   /** The kubelet repeats a run that has failed. A Job that is being deleted runs once more. */
-  #runLookUp(): void {
-    const job = this.lookUpJob;
-    if (job?.state === "running") {
-      const report = this.isTooOld
-        ? { ...failure("InvalidConfig"), features: [] }
-        : this.bucket.lookUp(this.side, this.#lookUpFlags);
-      const state = report.outcome === "Succeeded" ? "complete" : "running";
-      this.lookUpJob = { ...job, report, state };
-    } else if (job) this.lookUpJob = { ...job, idleMs: job.idleMs + 10_000 };
-    if (job?.deleting) this.lookUpJob = undefined;
-  }
-
-  protected override runStandby(asked: string): boolean {
-    if (this.seedVolume === "") return false;
-    const replica = this.replica ?? {};
-    this.#replicas.set(this.seedVolume, replica);
-    if (replica.end === undefined && !this.bucket.isDown) {
-      const source = this.#seedFlag("cluster");
-      replica.held = this.bucket.restorable.findLast((it) => it.side === source);
-      if (replica.held && this.#takeOver(replica.held, asked)) replica.end = "Taken";
+  async #runStorageJob(field: (typeof storageJobs)[number]): Promise<void> {
+    const job = this[field];
+    const options = this.#options.get(field);
+    if (job?.state === "running" && options && !this.slow.has(field)) {
+      const report = {
+        ...(await this.#askStorage(options).catch(asReport)),
+        features: this.#features,
+      };
+      this[field] = {
+        ...job,
+        report,
+        state: report.outcome === "Succeeded" ? "complete" : "running",
+      };
+      this.#activeMs.set(job.uid, this.nowMs);
     }
-    if (replica.held === undefined) return false;
-    if (replica.end === undefined && this.#promote(replica.held)) replica.end = "Promoted";
-    if (replica.end !== undefined) this.#fill(replica.held, replica.end === "Taken" ? 0 : bump);
-    return replica.end !== undefined;
+    if (job?.deleting) this[field] = undefined;
   }
 
-  #takeOver(held: Archived, asked: string): boolean {
-    const { id, phase, standby } = held.record;
-    const answers = this.bucket.answers[held.side];
-    const isPromised = phase === "Closed" && this.#seedFlag("other-side") === standby;
-    if (standby !== this.side || !(isPromised || [id, anyHandover].includes(asked))) return false;
-    if (this.bucket.outcomes[held.side].has(id)) return false;
-    if (phase === "Prepared" && !answers.has(id)) answers.set(id, this.seedVolume);
-    const isOwn = answers.get(id) === this.seedVolume;
-    if (!isOwn && asked !== id) this.bucket.claim(held.side, id, { says: "Voided" });
-    if (!isOwn || phase !== "Closed") return false;
-    this.#claimTaken(held, id, { folder: this.seedVolume });
-    return true;
-  }
-
-  #promote(held: Archived): boolean {
-    const { isDown, nextTurn } = this.bucket;
-    const isSafe = this.promote === "IfSourceStopped" && this.isSourceStopped && !isDown;
-    if (!isSafe && this.promote !== "Force") return false;
-    if (!isDown && this.#seedFlag("other-side")) this.#claimTaken(held, `promoted-${nextTurn}`);
-    return true;
-  }
-
-  #claimTaken(
-    { side, clusterID: history, revision }: Archived,
-    id: string,
-    more: { folder?: string } = {},
-  ): void {
-    const turn = this.#seedFlag("other-side") && { turn: this.bucket.nextTurn };
-    this.bucket.claim(side, id, {
-      says: "Taken",
-      standby: this.side,
-      history,
-      revision,
-      ...turn,
-      ...more,
+  async #askStorage(options: JobOptions): Promise<JobReport> {
+    if (!this.#features.includes(options.kind === "claim" ? "turns" : "pair"))
+      return failure("InvalidConfig");
+    const bucket = this.#reach(this.#bucketOf(options));
+    if (bucket === undefined) return failure("DestinationUnreachable");
+    if (options.kind === "newest" && options.pair)
+      return await bucket.lookUp(this.side, options.pair, this.knowsTurns);
+    if (options.kind !== "claim") throw new Error(`no Job runs ${options.kind}`);
+    const nowMs = (): number => this.nowMs;
+    const { signal } = new AbortController();
+    const report = await runClaim(options, {
+      destination: bucket,
+      nowMs,
+      signal,
+      steps: new Steps(logger, nowMs),
     });
+    if (report.outcome === "Succeeded")
+      this.confirmed.set(options.token, { atMs: this.nowMs, bucket });
+    return report;
   }
 
-  protected override runCommand(command: string): JobReport | undefined {
-    const [, id = "", standby = ""] = /--id=(\S+)(?: --standby=(\S+))?/.exec(command) ?? [];
-    if (!this.hasQuorum()) return undefined;
-    if (command.startsWith("reopen")) return this.#reopen(id, command.includes("--if-voided"));
-    return this.bucket.isDown ? undefined : this.#handOver(id, standby);
+  async #runHandoverJob(): Promise<JobReport | undefined> {
+    const options = this.#options.get("job");
+    const bucket = options && this.#reach(this.#bucketOf(options));
+    if (options?.kind === "reopen") return await this.#reopen(options, bucket);
+    return options?.kind === "hand-over"
+      ? bucket && (await this.#handOver(options, bucket))
+      : undefined;
   }
 
-  #handOver(id: string, standby: string): JobReport | undefined {
-    const { bucket, side, revision } = this;
+  async #handOver(
+    { id, standby }: HandOverOptions,
+    bucket: Bucket,
+  ): Promise<JobReport | undefined> {
+    const { side, revision } = this;
     const phase = this.record.id === id ? this.record.phase : "None";
-    const outcome = bucket.outcomes[side].get(id)?.says;
+    const outcome = (await readHandover(bucket.placeOf(side), id, "outcome"))?.says;
     if (phase === "Closed" && outcome === "Taken")
       return { ...done, handover: { id, outcome, revision } };
     if (phase === "Closed" && outcome === undefined) this.logged = { state: "Closed", revision };
@@ -224,23 +398,55 @@ export class PairSite extends Site {
     return undefined;
   }
 
-  #reopen(id: string, ifVoided: boolean): JobReport | undefined {
-    const note = this.bucket.isDown
-      ? undefined
-      : this.bucket.claim(this.side, id, { says: "Voided" });
+  async #reopen(
+    options: ReopenOptions,
+    bucket: Bucket | undefined,
+  ): Promise<JobReport | undefined> {
+    const { id, ifVoided } = options;
+    const isClosed = this.record.phase === "Closed";
+    if (isClosed && this.record.id !== id) return failure("HandoverUsed");
+    const hasHandover = bucket && (!isClosed || bucket.answers[this.side].has(id));
+    const note = hasHandover
+      ? await claimHandover(bucket.placeOf(this.side), id, "outcome", { says: "Voided" })
+      : undefined;
     const outcome = note?.says === "Taken" || note?.says === "Voided" ? note.says : "Unknown";
-    const bumped = this.record.phase === "Closed";
-    if (bumped && ifVoided && outcome !== "Voided") {
-      if (outcome === "Taken")
-        return { ...done, handover: { id, outcome, revision: this.revision } };
-      this.logged = { state: "Closed", problem: "The storage does not answer." };
-      return undefined;
+    if (isClosed && ifVoided && outcome === "Taken")
+      return { ...done, handover: { id, outcome, revision: this.revision } };
+    if (isClosed) {
+      const claimed =
+        ifVoided && outcome !== "Voided"
+          ? undefined
+          : bucket && (await this.#claimReopening(options, bucket));
+      if (ifVoided && claimed === undefined) {
+        this.logged = { state: "Closed", problem: "The cluster stays closed." };
+        return undefined;
+      }
+      this.present.revision = claimed ?? this.revision + 2 * bump;
     }
-    if (bumped) this.present.revision = this.revision + 2 * bump;
     if (this.record.id === id) this.setRecord({ phase: "Reopened" });
     return {
       ...done,
-      handover: { id, outcome, revision: this.revision, ...(bumped && { bumped }) },
+      handover: { id, outcome, revision: this.revision, ...(isClosed && { bumped: true }) },
     };
   }
+
+  #claimReopening(options: ReopenOptions, destination: Bucket): Promise<number | undefined> {
+    const highest = Math.max(
+      this.revision,
+      ...[...destination.histories.values()].map((it) => it.revision),
+    );
+    const job = { destination, nowMs: () => this.nowMs };
+    return claimReopening(options, highest + 2 * bump, job).then(
+      (revision) => {
+        this.confirmed.set(this.token, { atMs: this.nowMs, bucket: destination });
+        return revision;
+      },
+      (error) => void asReport(error),
+    );
+  }
+}
+
+function asReport(error: unknown): JobReport {
+  if (!(error instanceof BackupError)) throw error;
+  return failureReport(error, {});
 }

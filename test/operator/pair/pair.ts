@@ -3,18 +3,21 @@
 import assert from "node:assert/strict";
 import type { EtcdClusterSpec, PairSpec } from "../../../src/operator/types/index.ts";
 import { reconcile, stepText } from "../story.ts";
-import { Bucket, otherThan, type Side, sides } from "./bucket.ts";
+import { otherThan, type Side, Surroundings, sides } from "./bucket.ts";
 import { PairSite } from "./pair-site.ts";
+import { TurnRules } from "./turn-rules.ts";
 
 export const manifest = (primary: Side, more: Partial<PairSpec> = {}): { pair: PairSpec } => ({
   pair: { sides, primary, ...more },
 });
 
 export class Pair {
-  readonly bucket = new Bucket();
+  readonly #around = new Surroundings();
+  readonly bucket = this.#around.bucket();
+  readonly rules = new TurnRules();
   readonly sites = new Map<Side, PairSite>();
   readonly log: string[] = [];
-  /** A consent suspends the rules until `assertServedBy`. */
+  /** A consent suspends the rules about writers and writes until `assertServedBy`. */
   hasConsent = false;
   isWriting = true;
   /** The writes that whoever serves must have, and the site that took the last one. */
@@ -33,7 +36,8 @@ export class Pair {
   apply(side: Side, spec: Partial<EtcdClusterSpec>): void {
     this.log.push(`${side}: APPLY ${JSON.stringify(spec)}`);
     if (this.sites.has(side)) this.site(side).edit(spec);
-    else this.sites.set(side, new PairSite(side, this.bucket, { replicas: 1, ...spec }));
+    else this.sites.set(side, new PairSite(side, this.#around, { replicas: 1, ...spec }));
+    this.rules.consents.add(spec.pair?.consent);
     this.#wishes[side].add(this.site(side).cluster.spec.pair?.primary);
   }
 
@@ -52,12 +56,14 @@ export class Pair {
   }
 
   /** One reconcile. Returns whether it had a step. */
-  operate(site: PairSite): boolean {
+  async operate(site: PairSite): Promise<boolean> {
     // Most passes would find nothing new but the client's writes, and a plan is costly.
-    const { cluster, members, handover, standby, lookUpJob, live } = site.observe();
+    const { cluster, members, handover, standby, lookUpJob, claimJob, next, request, live } =
+      site.observe();
     const brief = members.map((it) => [
       it.volume,
       it.job,
+      it.inspect,
       it.pod?.uid,
       it.pod?.deleting,
       it.pod?.ready,
@@ -70,6 +76,9 @@ export class Pair {
       handover,
       standby,
       lookUpJob,
+      claimJob,
+      next,
+      request,
       live,
     ]);
     if (this.#idleAt.get(site.side) === seen) return false;
@@ -81,16 +90,16 @@ export class Pair {
       );
     else if (!site.job?.deleting && site.lookUpJob === undefined)
       this.#wishes[site.side] = new Set([site.cluster.spec.pair?.primary]);
-    this.#write();
+    await this.#write();
     return plan.step !== undefined;
   }
 
   /** One move of the side's pods. */
-  turn(site: PairSite): void {
+  async turn(site: PairSite): Promise<void> {
     const other = otherThan(site.side);
     const [answers, { phase }] = [this.bucket.answers[other].size, site.record];
     site.isSourceStopped = this.sites.get(other)?.hasQuorum() !== true;
-    site.turn();
+    await site.move();
     const wishes = this.#wishes[site.side];
     // Without spec.pair, the single steps say what a side wants.
     const wants = (primary: Side): boolean => wishes.has(primary) || wishes.has(undefined);
@@ -98,10 +107,12 @@ export class Pair {
       assert.ok(wants(site.side), "the standby has answered, and is not its own primary");
     if (phase !== "Closed" && site.record.phase === "Closed")
       assert.ok(wants(other), "the source has closed, and is its own primary");
-    this.#write();
+    await this.#write();
   }
 
-  #write(): void {
+  async #write(): Promise<void> {
+    const hasAnyConsent = this.hasConsent || this.rules.consents.size > 1;
+    for (const site of this.sites.values()) await this.rules.checkStart(site, hasAnyConsent);
     const serving = [...this.sites.values()].filter((it) => it.serves);
     for (const site of serving) {
       if (!this.hasConsent) {
@@ -111,40 +122,57 @@ export class Pair {
         assert.ok(isFirst || site.data.origin, `${site.side} has started empty`);
         assert.ok(site.data.writes.startsWith(this.#owed.writes), `${site.side} lacks writes`);
       }
-      if (this.isWriting) site.write();
+      if (this.isWriting) {
+        site.write();
+        this.rules.checkWrite(site);
+      }
       this.#owed = { writes: site.data.writes, site };
     }
   }
 
   /** Everything on these sides moves once. Returns whether an operator had a step. */
-  round(among: readonly Side[] = sides): boolean {
+  async round(among: readonly Side[] = sides): Promise<boolean> {
     let hadStep = false;
     for (const site of among.flatMap((it) => this.sites.get(it) ?? [])) {
-      hadStep = this.operate(site) || hadStep;
-      this.turn(site);
-      site.archive();
+      hadStep = (await this.operate(site)) || hadStep;
+      await this.turn(site);
+      await site.archive();
     }
     return hadStep;
   }
 
-  until(isOver: () => boolean, among: readonly Side[] = sides): void {
+  async until(isOver: () => boolean, among: readonly Side[] = sides): Promise<void> {
     for (let rounds = 0; !isOver(); rounds++) {
       if (rounds === 300) assert.fail(`the pair does not get there\n${this.report}`);
-      this.round(among);
+      await this.round(among);
     }
   }
 
   /** Runs until no operator takes steps. */
-  settle(among: readonly Side[] = sides): void {
+  async settle(among: readonly Side[] = sides): Promise<void> {
     for (let rounds = 0, idle = 0; idle < 6; rounds++) {
       assert.ok(rounds < 300, "the steps do not end");
-      idle = this.round(among) ? 0 : idle + 1;
+      idle = (await this.round(among)) ? 0 : idle + 1;
     }
+  }
+
+  pass(seconds: number): void {
+    this.log.push(`${seconds} s PASS`);
+    this.#around.nowMs += seconds * 1000;
+    for (const site of this.sites.values()) site.nowMs += seconds * 1000;
+  }
+
+  /** Settles before and after this time. */
+  async wait(seconds: number): Promise<void> {
+    await this.settle();
+    this.pass(seconds);
+    await this.settle();
   }
 
   /** The consent to this action that the side's status names. */
   advised(side: Side, action: string): string | undefined {
-    const status = JSON.stringify(this.site(side).cluster.status);
+    const { problems, conditions } = this.site(side).cluster.status ?? {};
+    const status = JSON.stringify([problems, conditions]);
     return new RegExp(`spec.pair.consent to (${action}-[\\w-]+)`).exec(status)?.[1];
   }
 
@@ -154,21 +182,25 @@ export class Pair {
     this.sync(primary, { consent });
   }
 
+  /** As the status of both sides says. */
+  isServedBy(primary: Side): boolean {
+    const says = (side: Side, ready: string): boolean =>
+      this.site(side).says("Ready").startsWith(`True ${ready}:`) &&
+      this.site(side).says("Degraded").startsWith("False");
+    return says(primary, "Serving") && says(otherThan(primary), "Standby");
+  }
+
   /** Settles. Then the primary serves, the other side follows it, and neither has a problem. */
-  assertServedBy(primary: Side): void {
-    this.settle();
+  async assertServedBy(primary: Side): Promise<void> {
+    await this.settle();
     const [source, standby] = [this.site(primary), this.site(otherThan(primary))];
-    const states = [source, standby].flatMap((it) => [
-      it.says("Ready").split(":")[0],
-      it.says("Degraded").split(" ")[0],
-    ]);
-    assert.deepEqual(states, ["True Serving", "False", "True Standby", "False"], this.report);
+    assert.ok(this.isServedBy(primary), `${primary} does not serve alone\n${this.report}`);
     assert.deepEqual(
-      [source.serves, standby.replica?.held?.clusterID],
-      [true, source.present.clusterId],
+      [source.serves, standby.serves, standby.replica?.held?.clusterID],
+      [true, false, source.present.clusterId],
     );
     assert.deepEqual(
-      [source, standby].flatMap((it) => it.job ?? it.lookUpJob ?? []),
+      [source, standby].flatMap((it) => it.job ?? it.lookUpJob ?? it.claimJob ?? []),
       [],
     );
     this.hasConsent = false;

@@ -4,11 +4,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { playSeed } from "./sweep.ts";
 
-const seeds = Array.from({ length: 40 }, (_, i) => i + 1);
+const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 
-test("a pair never has two writers, loses no archived write, and ends with its primary serving", () => {
-  const met = new Set(seeds.flatMap(playSeed));
-  const wanted = ["Withdrawn", "Reopened", "HandedOver", "Stopping", "Restore", "reopen", "force"];
+test("a pair starts a second writer only by consent, repeats no revision, and ends with its primary serving", async () => {
+  const met = new Set<string>();
+  for (const seed of seeds) for (const it of await playSeed(seed)) met.add(it);
+  const wanted = [
+    "Withdrawn",
+    "Reopened",
+    "HandedOver",
+    "Stopping",
+    "Restore",
+    "reopen",
+    "force",
+    "promote",
+    "follow",
+    "Restore Switching",
+    "Recovery Validating",
+    "TurnLost",
+    "TurnNotClaimed",
+  ];
   assert.deepEqual(
     wanted.filter((it) => !met.has(it)),
     [],

@@ -2,13 +2,19 @@
 
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../rigs/random.ts";
-import { isHandedOver } from "../../../src/operator/types/index.ts";
+import {
+  consentFor,
+  isClosed,
+  isHandedOver,
+  isStandby,
+} from "../../../src/operator/types/index.ts";
 import type { Pick } from "../platform/events.ts";
 import { otherThan, type Side, sides } from "./bucket.ts";
+import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, Pair } from "./pair.ts";
-import type { PairSite } from "./pair-site.ts";
+import { type PairSite, slowParts } from "./pair-site.ts";
 
-const episodes = 5;
+type Events = Readonly<Record<string, (site: PairSite) => unknown>>;
 
 class Life {
   readonly pair = new Pair();
@@ -24,7 +30,7 @@ class Life {
 
   constructor(pick: Pick) {
     this.#pick = pick;
-    this.#replicas = pick([1, 1, 1, 1, 1, 3]);
+    this.#replicas = pick([1, 3]);
   }
 
   #sync(side: Side, primary = this.#primary): void {
@@ -36,7 +42,7 @@ class Life {
     for (const side of synced) this.#sync(side);
   }
 
-  readonly #events: Readonly<Record<string, (site: PairSite) => void>> = {
+  readonly #events: Events = {
     "an edit reaches one side": ({ side }) => this.#edit([side]),
     "an edit reaches both sides": () => this.#edit(sides),
     "an edit reaches the closed side": () =>
@@ -49,7 +55,7 @@ class Life {
       site.isKilled = () => this.#pick([true, false, false]);
     },
     "the Jobs are deleted": (site) => {
-      site.job = site.lookUpJob = undefined;
+      site.job = site.lookUpJob = site.claimJob = undefined;
       site.jobs.clear();
     },
     "the pods are deleted": (site) => {
@@ -79,6 +85,88 @@ class Life {
     },
   };
 
+  /** Each starts a new set of members, or may lead to that. */
+  readonly #restarts: Events = {
+    "the quorum is lost, and may be recovered": async (site) => {
+      loseQuorum(site);
+      for (const seconds of [0, 0, 30, 30]) {
+        await this.pair.round([site.side]);
+        this.pair.pass(seconds);
+      }
+      await this.pair.round([site.side]);
+      if (this.#pick([true, true, false])) recover(this.pair, site);
+    },
+    "a restore in place": restoreInPlace,
+    "the volumes are adopted": (site) => adopt(this.pair, site),
+    "one side is created again": ({ side }) => this.#recreate(side),
+    "one side is created again with a wrong prefix": ({ side }) => {
+      this.#recreate(side).prefix = this.pair.site(side).next("pvc");
+      this.pair.rules.isBlind = true;
+    },
+    "a switchover is reverted once the source has closed": async ({ side }) => {
+      this.#edit(sides);
+      for (let left = 30; left > 0 && !isClosed(this.pair.site(side).cluster); left--)
+        await this.pair.round([side, ...this.#pick([[], [otherThan(side)]])]);
+      this.#edit(sides);
+    },
+  };
+
+  /** These may lose writes or start a second writer, but only by a consent. */
+  readonly #disasters: Events = {
+    "a promotion": () => this.#promote("promote"),
+    "a forced promotion": () => this.#promote("force"),
+    "the user gives any consent that the status names": ({ side }) => {
+      const actions = ["follow", "force", "reopen"].filter((it) => this.pair.advised(side, it));
+      if (actions.length > 0)
+        this.#give(side, this.#pick(actions), this.#pick<readonly Side[]>([[side], sides]));
+    },
+    "a recovery": (site) => recover(this.pair, site),
+    "the prefix is corrected": (site) => {
+      site.prefix = "p";
+    },
+    "one side loses or regains the storage": (site) => {
+      site.isCutOff = !site.isCutOff;
+    },
+    "a pod is slow, or goes on": ({ slow }) => {
+      const part = this.#pick([...slowParts, "seedJob", "claimJob"] as const);
+      if (!slow.delete(part)) slow.add(part);
+    },
+    "new members find no node, or find one": (site) => {
+      site.podsMax = site.podsMax === 0 ? Number.POSITIVE_INFINITY : 0;
+    },
+    "minutes pass": () => this.pair.pass(150),
+  };
+
+  #recreate(side: Side): PairSite {
+    this.pair.delete(side);
+    this.#sync(side);
+    return this.pair.site(side);
+  }
+
+  #promote(action: "promote" | "force"): void {
+    const site = [...this.pair.sites.values()].find((it) => isStandby(it.cluster));
+    if (site === undefined) return;
+    this.#give(
+      site.side,
+      action,
+      this.#pick<readonly Side[]>([[site.side], sides]),
+      consentFor(action, site.cluster),
+    );
+  }
+
+  /** Sets the consent, and the primary that goes with it. */
+  #give(
+    side: Side,
+    action: string,
+    synced: readonly Side[] = sides,
+    consent = this.pair.advised(side, action),
+  ): void {
+    this.#more = { consent: consent ?? assert.fail(this.pair.report) };
+    this.#primary = action === "follow" ? otherThan(side) : side;
+    for (const it of synced) this.#sync(it);
+    this.met.add(action);
+  }
+
   /** Changes whenever the storage or a side enters another phase. Faults matter most just then. */
   get #phases(): string {
     const { sites, bucket } = this.pair;
@@ -86,51 +174,116 @@ class Life {
       status.handover?.phase,
       status.pair?.start,
       status.demotion?.phase,
+      status.transition && `${status.transition.kind} ${status.transition.phase}`,
+      ...(status.problems ?? []).map(({ reason }) => reason),
       record.phase,
     ]);
     for (const phase of phases) if (phase) this.met.add(phase);
     return String([
       phases,
-      bucket.nextTurn,
+      bucket.changes,
       bucket.histories.size,
       sides.map((it) => bucket.answers[it].size),
     ]);
   }
 
+  /** The other side's pods may move between a claim's read and its write. */
+  async #turn(site: PairSite): Promise<void> {
+    const { bucket, sites } = this.pair;
+    const alone = async (): Promise<void> => {};
+    bucket.beforeClaim = async () => {
+      bucket.beforeClaim = alone;
+      const other = sites.get(otherThan(site.side));
+      if (other && this.#pick([true, false])) await this.pair.turn(other);
+    };
+    await this.pair.turn(site);
+    bucket.beforeClaim = alone;
+  }
+
   /** Operators, pods and archivers move in any order. One of them may stand still. */
-  #move(changes: number): void {
+  async #move(changes: number): Promise<void> {
     const { pair } = this;
     const all = [...pair.sites.values()].flatMap((site) => [
-      () => void pair.operate(site),
-      () => pair.turn(site),
+      () => pair.operate(site),
+      () => this.#turn(site),
       () => site.archive(),
     ]);
     const still = this.#pick([...all, ...all.map(() => undefined), undefined]);
     const movers = all.filter((it) => it !== still);
     for (let left = changes, calm = 0; left > 0 && calm < 100 && movers.length > 0; calm++) {
       const before = this.#phases;
-      this.#pick(movers)();
+      await this.#pick(movers)();
       if (this.#phases !== before) [left, calm] = [left - 1, 0];
     }
     for (let left = this.#pick([0, 0, 1, 4]) * movers.length; left > 0; left--)
-      this.#pick(movers)();
+      await this.#pick(movers)();
   }
 
-  playEpisode(): void {
+  async playEpisode(): Promise<void> {
     const [pair, pick] = [this.pair, this.#pick];
     const isFirstDay = pair.sites.size === 0;
     if (isFirstDay) for (const side of sides) this.#sync(side);
     else this.#edit(pick<readonly Side[]>([sides, sides, sides, ["ns/a"], ["ns/b"]]));
     pair.isWriting = pick([true, true, true, false]);
-    this.#move(pick([0, 1, 2, 3, 4, 4, 5, 5, 6, 7, 8, 9]));
-    for (let left = pick([1, 2, 4, 6]); left > 0; left--) {
-      const [side, [name, event]] = [pick(sides), pick(Object.entries(this.#events))];
-      if (!pair.sites.has(side)) this.#sync(side);
-      pair.log.push(`${side}: ${name.toUpperCase()}`);
-      event(pair.site(side));
-      this.#move(pick([0, 1, 1, 2, 4]));
+    await this.#move(pick([0, 1, 2, 3, 4, 4, 5, 5, 6, 7, 8, 9, 10, 12]));
+    for (let left = pick([1, 2, 4, 6]); left > 0; left--)
+      await this.#play(this.#events, pick(sides));
+    await this.#endFaults();
+    if (!sides.some((it) => pair.site(it).serves)) this.#consent();
+    this.#isTakerLost = false;
+    await pair.assertServedBy(this.#primary);
+  }
+
+  async #play(events: Events, side: Side): Promise<void> {
+    const [name, event] = this.#pick(Object.entries(events));
+    if (!this.pair.sites.has(side)) this.#sync(side);
+    this.pair.log.push(`${side}: ${name.toUpperCase()}`);
+    await event(this.pair.site(side));
+    await this.#move(this.#pick([0, 1, 1, 2, 4, 6]));
+  }
+
+  /** Ends with the rule that the consents in the status leave exactly one side serving. */
+  async playDisaster(): Promise<void> {
+    const { pair } = this;
+    const source = this.#primary;
+    pair.hasConsent = pair.isWriting = true;
+    await this.#play(this.#restarts, source);
+    for (let left = this.#pick([3, 5, 8, 12]); left > 0; left--) {
+      const events = this.#pick([
+        this.#events,
+        this.#restarts,
+        this.#disasters,
+        this.#disasters,
+        this.#disasters,
+      ]);
+      await this.#play(events, this.#pick([source, ...sides]));
     }
-    this.#endFaults();
+    await this.#endFaults();
+    for (let left = 12; left > 0 && !pair.isServedBy(this.#primary); left--) {
+      await pair.wait(130);
+      this.#followStatus();
+    }
+    this.#isTakerLost = false;
+    await pair.assertServedBy(this.#primary);
+  }
+
+  /** The user wants the primary to serve, and lets the other side serve only if nothing else is offered. */
+  #followStatus(): void {
+    const { pair } = this;
+    const primary = this.#primary;
+    const other = otherThan(primary);
+    if (sides.some((side) => recover(pair, pair.site(side)))) return;
+    const choices = [
+      [primary, "reopen"],
+      [primary, "force"],
+      [other, "follow"],
+      [other, "reopen"],
+      [other, "force"],
+    ] as const;
+    const choice = choices.find(
+      ([side, action]) => ![undefined, this.#more.consent].includes(pair.advised(side, action)),
+    );
+    if (choice !== undefined) this.#give(choice[0], choice[1]);
   }
 
   /** The only waits that may need a consent, and the side that asks for it. */
@@ -147,33 +300,31 @@ class Life {
     const [pair, side] = [this.pair, this.#asking];
     if (side === undefined) return;
     const action = isHandedOver(pair.site(side).cluster) ? "reopen" : "force";
-    this.#more = { consent: pair.advised(side, action) ?? assert.fail(pair.report) };
-    this.#primary = side;
-    for (const it of sides) this.#sync(it);
-    this.met.add(action);
+    this.#give(side, action);
   }
 
-  #endFaults(): void {
+  async #endFaults(): Promise<void> {
     const { pair } = this;
     pair.log.push("THE FAULTS END");
     pair.bucket.isDown = false;
     for (const side of sides) {
       this.#sync(side);
-      Object.assign(pair.site(side), { hasSchedule: true, isKilled: () => false });
+      const site = pair.site(side);
+      Object.assign(site, { hasSchedule: true, isKilled: () => false, isCutOff: false });
+      Object.assign(site, { prefix: "p", podsMax: Number.POSITIVE_INFINITY });
+      site.slow.clear();
     }
-    pair.settle();
-    if (!sides.some((it) => pair.site(it).serves)) this.#consent();
-    this.#isTakerLost = false;
-    pair.assertServedBy(this.#primary);
+    await pair.settle();
   }
 }
 
 /** Returns what the seed has met. An error has the whole story. */
-export function playSeed(seed: number): string[] {
+export async function playSeed(seed: number): Promise<string[]> {
   const random = seededRandom(seed);
   const life = new Life(<T>(choices: readonly T[]) => choices[random.below(choices.length)] as T);
   try {
-    for (let left = episodes; left > 0; left--) life.playEpisode();
+    for (let left = 3; left > 0; left--) await life.playEpisode();
+    for (let left = 2; left > 0; left--) await life.playDisaster();
     return [...life.met];
   } catch (cause) {
     throw new Error([`seed ${seed}: ${(cause as Error).message}`, ...life.pair.log].join("\n"), {

@@ -5,10 +5,10 @@ import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 import { lacksHistory, type Member, releasedEntry } from "../../../rigs/members/member.ts";
-import { releaseBeforePairs } from "../../../rigs/releases.ts";
+import { releaseBeforeClaims, releaseBeforePairs } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { claimHandover } from "../../../src/backup/archive/index.ts";
-import type { JobReport } from "../../../src/backup/index.ts";
+import { type JobReport, neededRelease, pairVariables } from "../../../src/backup/index.ts";
 import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
@@ -18,6 +18,12 @@ import { newSeed, Standby } from "../recover-rig.ts";
 const [here, there] = ["ns/c", "dr/c"];
 const otherOf = (name: string): string => (name === here ? there : here);
 const bump = ["--revision-bump=1000000000", "--mark-compacted"];
+
+const variablesOf = (name: string, claim: string): NodeJS.ProcessEnv => ({
+  [pairVariables.otherSide]: otherOf(name),
+  [pairVariables.claim]: claim,
+  [pairVariables.token]: claim,
+});
 
 type Seed = Awaited<ReturnType<typeof newSeed>>;
 
@@ -64,6 +70,7 @@ class Pair extends AsyncDisposableStack {
   readonly first: Side;
   /** While it is set, the Jobs are those of an older release. */
   entry: string | undefined;
+  knowsPairs = true;
 
   constructor(cluster: ArchivedCluster) {
     super();
@@ -90,7 +97,7 @@ class Pair extends AsyncDisposableStack {
   job(command: string, ...flags: string[]): RunningJob {
     const job = startJobOf(
       this.entry,
-      {},
+      command === "reopen" ? variablesOf(here, flags.join()) : {},
       command,
       `--directory=${this.cluster.directory}`,
       ...flags,
@@ -100,6 +107,11 @@ class Pair extends AsyncDisposableStack {
 
   lookUp(name: string, ...flags: string[]): RunningJob {
     return this.job("newest", `--cluster=${name}`, `--other-side=${otherOf(name)}`, ...flags);
+  }
+
+  claim(name: string, id: string, ...flags: string[]): Promise<JobReport> {
+    const names = [`--cluster=${name}`, `--other-side=${otherOf(name)}`];
+    return reportOf(this.job("claim", ...names, `--id=${id}`, `--token=${id}`, ...flags));
   }
 
   /** The reason of a refusal, "follows", "empty", or the side whose data is to be restored. */
@@ -120,7 +132,7 @@ class Pair extends AsyncDisposableStack {
     side.archiver ??= this.use(
       new Archiver(
         [...side.flags, ...flags],
-        { BACKUP_ANCESTORS: side.ancestors.join() },
+        { BACKUP_ANCESTORS: side.ancestors.join(), [pairVariables.otherSide]: otherOf(side.name) },
         this.entry,
       ),
     );
@@ -130,9 +142,17 @@ class Pair extends AsyncDisposableStack {
 
   async follow(name: string, wish = `TakeOver * ${name}`, kept?: Seed): Promise<FollowingSide> {
     const seed = kept ?? (await newSeed(this.cluster));
-    const names = [`--cluster=${otherOf(name)}`, ...(this.entry ? [] : [`--other-side=${name}`])];
+    const names = [
+      `--cluster=${otherOf(name)}`,
+      ...(this.knowsPairs ? [`--other-side=${name}`] : []),
+    ];
     const standby = this.use(
-      new Standby(this.cluster, [...seed.flags, ...names, ...bump], {}, this.entry),
+      new Standby(
+        this.cluster,
+        [...seed.flags, ...names, ...bump],
+        variablesOf(name, seed.member.endpoint),
+        this.entry,
+      ),
     );
     standby.ask(wish);
     return { name, seed, standby };
@@ -282,14 +302,56 @@ test("a pair goes on from an older release's handover, and that release reads it
   await using pair = new Pair(await startCluster(1));
   const older = releasedEntry(pair.cluster.folder, releaseBeforePairs);
   pair.entry = older;
+  pair.knowsPairs = false;
   await pair.store(pair.first, "k1");
   const second = await pair.switchOver(pair.first, "old", `TakeOver old ${there}`);
   await pair.store(second, "k2");
   pair.entry = undefined;
   assert.equal(await pair.verdict(here, "--may-begin"), "follows");
+  pair.knowsPairs = true;
   await lose(await pair.switchOver(second, "new"));
   assert.equal(await pair.verdict(here), there);
   pair.entry = older;
   const { message } = await reportOf(pair.job("newest", `--cluster=${there}`));
   assert.match(message, /handed over.* standby ns\/c/);
+});
+
+test("an archiver without members learns of a promotion, and a slow restore cannot claim after it", async () => {
+  await using pair = new Pair(await startCluster(1));
+  assert.equal((await pair.claim(here, "first", "--after=0", "--revision=1")).claimed?.number, 1);
+  await pair.store(pair.first, "k1");
+  await pair.first.member.stop("SIGKILL");
+  const { lastTurn } = await reportOf(pair.lookUp(here));
+  const promoted = await pair.promoted(await pair.follow(there, "Force"));
+  const { reason, rival } = await pair.claim(here, "restored", `--after=${lastTurn}`);
+  assert.deepEqual([reason, rival], ["TurnTaken", { number: 2, side: there, claimed: true }]);
+  const reported = () => pair.first.archiver?.status?.turn;
+  await until("the lost turn", () => reported()?.side === there, 90);
+  assert.equal(reported()?.storing, undefined);
+  await pair.store(promoted, "k2");
+  await until("the other side's log", () => reported()?.storing === true, 90);
+  const consented = ["--after=2", "--revision=1000000002", "--bump-revision=1000000000"];
+  assert.equal((await pair.claim(here, "restored", ...consented)).claimed?.revision, 2_000_000_002);
+});
+
+test("the release before claims ignores them, and its takeover counts as a turn", {
+  skip: lacksHistory(),
+}, async () => {
+  await using pair = new Pair(await startCluster(1));
+  const older = releasedEntry(pair.cluster.folder, releaseBeforeClaims);
+  await pair.claim(here, "first", "--revision=1");
+  pair.entry = older;
+  assert.equal(neededRelease(await pair.claim(here, "old"), "turns"), "Quoin 0.14 or later");
+  assert.equal(await pair.verdict(here, "--may-begin"), "empty");
+  await pair.store(pair.first, "k1");
+  assert.ok((await reportOf(pair.job("newest"))).manifest, "the storage has one cluster");
+  await pair.store(await pair.switchOver(pair.first, "old"), "k2");
+  pair.entry = undefined;
+  const { rival } = await pair.claim(here, "recovered");
+  assert.deepEqual(rival, { number: 2, side: there, handover: "old" });
+  assert.equal((await pair.claim(there, "upgraded")).claimed?.number, 3);
+  for (const entry of [undefined, older]) {
+    pair.entry = entry;
+    assert.equal(await pair.verdict(here), "follows");
+  }
 });

@@ -198,7 +198,7 @@ export const backupMutants: readonly BackupMutant[] = [
     name: "reopening-never-bumps",
     breaks: "a source that had closed reopens with a bump",
     file: "backup/switchover/reopen.ts",
-    find: "const bump = await bumpOf(o, voiding, state, job);",
+    find: "const bump = await claimBump(o, voiding, state, job);",
     put: "const bump = 0;",
     diesOf: /without a bump/,
     seed: "switchovers/15",

@@ -25,7 +25,7 @@ import { pairRestore, pairSchedule, takeOverRefusal } from "../switchover/pair-s
 import type { HandoverIntent, PairIntent, StepsIntent } from "./types.ts";
 
 /** What the parts of the intent are derived from. */
-interface Side {
+interface PairFacts {
   readonly cluster: EtcdCluster;
   /** The fields of single steps that stand beside spec.pair. */
   readonly steps: StepsIntent;
@@ -100,17 +100,17 @@ function forcedClaimOf({ consent = "" }: PairSpec): PairIntent["force"] {
 const isFenced = (cluster: EtcdCluster): boolean =>
   isClosed(cluster) && cluster.status?.handover?.standby === undefined;
 
-function promotionOf({ consent }: Side): PairIntent["promote"] {
+function promotionOf({ consent }: PairFacts): PairIntent["promote"] {
   if (consent === "force") return "Force";
   return consent === "promote" ? "IfSourceStopped" : undefined;
 }
 
-function choiceOf({ cluster, consent }: Side): PairIntent["keep"] {
+function choiceOf({ cluster, consent }: PairFacts): PairIntent["keep"] {
   if (consent === "force") return "own";
   return consent === "follow" || cluster.status?.pair?.yields ? "other" : undefined;
 }
 
-function demotionOf({ cluster, consent }: Side, isReleased: boolean): PairIntent["demote"] {
+function demotionOf({ cluster, consent }: PairFacts, isReleased: boolean): PairIntent["demote"] {
   const { demotion } = cluster.status ?? {};
   if (!hasFormed(cluster.status)) return undefined;
   if (consent === "follow") return "GivingUp";
@@ -119,7 +119,7 @@ function demotionOf({ cluster, consent }: Side, isReleased: boolean): PairIntent
 
 /** spec.bootstrap counts only if the storage had nothing, and never makes a standby. */
 function firstDataOf(
-  { cluster, steps, schedule }: Side,
+  { cluster, steps, schedule }: PairFacts,
   follows: boolean,
 ): Pick<PairIntent, "restore" | "source" | "import"> {
   const none = { restore: undefined, source: undefined, import: undefined };
@@ -133,7 +133,7 @@ function firstDataOf(
   return { restore: steps.restore, source: steps.source, import: steps.import };
 }
 
-function handoverOf({ cluster, schedule, consent }: Side): HandoverIntent | undefined {
+function handoverOf({ cluster, schedule, consent }: PairFacts): HandoverIntent | undefined {
   const { handover: present, clusterID, usedHandovers = [] } = cluster.status ?? {};
   const handover = (id: string, reopen?: HandoverIntent["reopen"]): HandoverIntent => ({
     id,
@@ -152,7 +152,7 @@ function handoverOf({ cluster, schedule, consent }: Side): HandoverIntent | unde
   return isClosed(cluster) ? handover(present.id, "IfVoided") : undefined;
 }
 
-function stepFieldWarning({ cluster, steps }: Side): string | undefined {
+function stepFieldWarning({ cluster, steps }: PairFacts): string | undefined {
   const { status = {} } = cluster;
   const instead = (field: string, primary: string | undefined): string =>
     `remove ${field}: it has no effect beside spec.pair. To switch over, set spec.pair.primary to ${primary} on both sides, or use a plugin of 0.12 or later`;

@@ -87,6 +87,7 @@ export const recoveryObstacle = (f: Facts): string | undefined =>
 export const firmObstacle = (f: Facts): string | undefined => takenTurn(f) ?? stoppedByHand(f);
 
 function takenTurn(f: Facts): string | undefined {
+  if (f.status.demotion !== undefined) return "this cluster is becoming a standby";
   const lost = turnLost(f);
   return lost && `this side has lost the pair's turn. First ${lost.message}`;
 }

@@ -69,7 +69,10 @@ export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
     successor.revision > 0
       ? `was promoted from it, and has its writes up to revision ${successor.revision}`
       : "has taken its place, and is not known to have any of its writes";
-  const message = `move the clients, then ${follow} or delete this cluster: ${successor.cluster} ${how}`;
+  const advice = f.status.demotion
+    ? "move the clients"
+    : `move the clients, then ${follow}, or delete this cluster`;
+  const message = `${advice}: ${successor.cluster} ${how}`;
   return { reason: "SuccessorFound", message };
 }
 

@@ -1,3 +1,5 @@
+/** Finds the storage in which the sides of a pair meet. Pure. See src/operator/cluster/DESIGN.md#pairs. */
+
 import {
   type BootstrapRestore,
   type EtcdBackupSchedule,

@@ -11,6 +11,7 @@ import {
 } from "../../../types/index.ts";
 import { handoverJobName } from "../../objects/index.ts";
 import { type Facts, isBriefSilence, waitPlan } from "../facts.ts";
+import { rivalTurn } from "../turns/lost.ts";
 import type { Plan } from "../types.ts";
 import {
   handoverSchedule,
@@ -120,7 +121,11 @@ export function handoverWait(f: Facts): Plan | undefined {
     return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   }
   const until = presentJob(f) ? ` until ${h.standby} takes over` : "";
-  const message = `${closed}${until}${detail}. To serve again, ${f.intent.advice.toReopen}`;
+  const rival = rivalTurn(f)?.side;
+  const next = rival
+    ? `${rival} has the pair's turn`
+    : `To serve again, ${f.intent.advice.toReopen}`;
+  const message = `${closed}${until}${detail}. ${next}`;
   if (until === "") return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   return { ...waitPlan("HandingOver", message, 1_000), isScheduled: true };
 }

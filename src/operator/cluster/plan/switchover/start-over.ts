@@ -1,10 +1,9 @@
 /** Gives up a side's members, so that it begins again from the storage. */
 
-import { hasFormed } from "../../../types/index.ts";
 import { seedJobName } from "../../objects/index.ts";
 import { deleteStep, type Facts, stepPlan } from "../facts.ts";
 import { stopAll } from "../members/hibernation.ts";
-import { refusingTurn } from "../turns/claims.ts";
+import { refusingTurn, startsOver } from "../turns/claims.ts";
 import type { LatchSet, Plan, PlanReason } from "../types.ts";
 
 /** What status knows of the members and their data. Certificates, addresses, users and defaults stay. */
@@ -55,15 +54,9 @@ export function stopEverything(f: Facts, reason: PlanReason): Plan | undefined {
   );
 }
 
-/**
- * A seed whose claim is refused has taken no write. If the storage had chosen its data, the storage is
- * asked again. Data that the user has chosen is given up only by consent.
- */
 export function startOver(f: Facts): Plan | undefined {
-  const rival = hasFormed(f.status) ? undefined : refusingTurn(f);
-  if (rival === undefined || f.intent.kind !== "Pair") return undefined;
-  const { start, lastTurn } = f.status.pair ?? {};
-  if (start !== "Standby" && lastTurn === undefined && f.intent.keep !== "other") return undefined;
+  const rival = startsOver(f) ? refusingTurn(f) : undefined;
+  if (rival === undefined) return undefined;
   const set = { ...withoutMembers(f), transition: undefined, pair: {} };
   const message = `turn ${rival.number} was taken before ${f.status.seed} could serve: keeping its volume aside, and asking the storage again`;
   return (

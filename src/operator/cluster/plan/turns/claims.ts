@@ -4,6 +4,7 @@ import type { NewestTurn } from "../../../../backup/index.ts";
 import {
   type ClusterTurn,
   type EtcdBackupSchedule,
+  hasFormed,
   isClosed,
   type Job,
   lostTurn,
@@ -111,6 +112,16 @@ export function jobOfClaim(f: Facts, order: ClaimOrder | undefined): ObservedLoo
 /** The turn that keeps the new members from serving. */
 export const refusingTurn = (f: Facts): NewestTurn | undefined =>
   jobOfClaim(f, newMembers(f))?.report?.rival;
+
+/**
+ * Whether a refused claim makes the side ask the storage again. Its seed has taken no write, so that
+ * loses nothing. Data that the user has chosen is given up only by consent.
+ */
+export function startsOver({ intent, status }: Facts): boolean {
+  if (hasFormed(status) || intent.kind !== "Pair") return false;
+  const { start, lastTurn } = status.pair ?? {};
+  return start === "Standby" || lastTurn !== undefined || intent.keep === "other";
+}
 
 /** A pod on a dead node must not hold up the next claim. Whatever it still writes is a claim of this side. */
 const deleteJob = ({ name, uid }: ObservedLookUp): Plan =>

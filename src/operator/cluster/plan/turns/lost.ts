@@ -11,7 +11,7 @@ import {
 import { claimId } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
-import { lateClaim, newMembers, refusingTurn, turnSchedule } from "./claims.ts";
+import { lateClaim, newMembers, refusingTurn, startsOver, turnSchedule } from "./claims.ts";
 
 /** As the Job of a claim or the archiver reports it. */
 export function rivalTurn(f: Facts): NewestTurn | undefined {
@@ -20,7 +20,7 @@ export function rivalTurn(f: Facts): NewestTurn | undefined {
 }
 
 export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
-  const rival = f.status.demotion ? undefined : rivalTurn(f);
+  const rival = f.status.demotion || startsOver(f) ? undefined : rivalTurn(f);
   if (rival === undefined) return undefined;
   const { cluster } = f;
   const other = otherSideOf(cluster);

@@ -1,0 +1,80 @@
+// Tests the competition for a pair's turn.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { claimHandover } from "../../../src/backup/archive/index.ts";
+import type { PairTurn } from "../../../src/backup/graph/index.ts";
+import { claimTurn } from "../../../src/backup/turns/claim.ts";
+import { placeOf, readTurns } from "../../../src/backup/turns/read.ts";
+import { StandbyClaims } from "../../../src/backup/turns/standby.ts";
+import { MemoryDestination } from "../memory-destination.ts";
+
+function sides() {
+  const destination = new MemoryDestination();
+  return [
+    { destination, side: "shop/a", otherSide: "dr/a" },
+    { destination, side: "dr/a", otherSide: "shop/a" },
+  ] as const;
+}
+
+const after = (last: number, id: string, revision = 1) => ({
+  id,
+  revision,
+  bump: 1000,
+  mayFollow: ({ number }: PairTurn) => number <= last,
+});
+
+test("of claims that are made at once, one wins, and wins again when all are repeated", async () => {
+  const both = sides();
+  for (const _attempt of [1, 2]) {
+    const results = await Promise.all(
+      [...both, ...both].map((pair, at) => claimTurn(pair, after(0, `id${at}`), Date.now)),
+    );
+    assert.deepEqual(
+      results.map(({ isHeld }) => isHeld),
+      [true, false, false, false],
+    );
+  }
+  assert.deepEqual(both[0].destination.keys, ["_pairs/dr/a/shop/a/turn-0000000001.json"]);
+});
+
+test("a turn begins beyond every earlier one", async () => {
+  const [shop] = sides();
+  const first = [];
+  for (const [at, revision] of [1300, 1300, 1, 9000].entries())
+    first.push((await claimTurn(shop, after(at, `id${at}`, revision), Date.now)).claimed?.revision);
+  assert.deepEqual(first, [1300, 2300, 3300, 9000]);
+});
+
+test("claims count on from outcomes, and an older release's outcomes from claims", async () => {
+  const [shop] = sides();
+  const promote = (turn: number) =>
+    claimHandover(placeOf(shop, "shop/a"), `promoted-${turn}`, "outcome", {
+      says: "Taken",
+      standby: "dr/a",
+      turn,
+    });
+  await promote(1);
+  for (const last of [1, 2]) await claimTurn(shop, after(last, `id${last}`), Date.now);
+  await promote(2);
+  const { all } = await readTurns(shop);
+  assert.deepEqual(
+    all.map(({ number, side }) => `${number} ${side}`),
+    ["1 dr/a", "2 shop/a", "3 shop/a", "4 dr/a"],
+  );
+  assert.equal((await claimTurn(shop, after(3, "late"), Date.now)).isHeld, false);
+});
+
+test("a takeover does not follow newer members, and its claim is void with its handover", async () => {
+  const [shop, dr] = sides();
+  const standby = new StandbyClaims(dr, { id: "standby", token: "t" }, Date.now);
+  const takeOver = (sourceRevision: number) =>
+    standby.takeOver("h", { sourceHistory: "0", sourceRevision });
+  await claimTurn(shop, after(0, "recovered", 2000), Date.now);
+  assert.equal(await takeOver(5), undefined);
+  assert.equal((await takeOver(2005))?.number, 2);
+  await claimHandover(placeOf(shop, "shop/a"), "h", "outcome", { says: "Voided" });
+  assert.equal(await takeOver(2005), undefined);
+  const { all, lastNumber } = await readTurns(shop);
+  assert.deepEqual([all.at(-1)?.side, lastNumber], ["shop/a", 2]);
+});

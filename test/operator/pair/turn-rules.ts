@@ -1,0 +1,63 @@
+/** The rules about turns. They hold in spite of consents, unless they say otherwise. */
+
+import assert from "node:assert/strict";
+import { claimId } from "../../../src/operator/cluster/objects/index.ts";
+import { consentFor } from "../../../src/operator/types/index.ts";
+import { otherThan } from "./bucket.ts";
+import type { PairSite } from "./pair-site.ts";
+
+export class TurnRules {
+  /** Every consent that a spec has had. */
+  readonly consents = new Set<string | undefined>();
+  /** The sets of members that have served since they were last closed. */
+  readonly #serving = new Set<string>();
+  /** When the operator latched the cluster ID of each set. */
+  readonly #admittedMs = new Map<string, number>();
+  readonly #revisions = new Set<number>();
+  /** No storage has seen all turns, so revisions may repeat. */
+  isBlind = false;
+
+  /** No side begins to serve without the newest turn of its storage, unless a consent says so. */
+  async checkStart(site: PairSite, hasAnyConsent: boolean): Promise<void> {
+    const { metadata, spec, status } = site.cluster;
+    const members = `${metadata.uid} ${site.token}`;
+    if (status?.clusterID && !this.#admittedMs.has(members))
+      this.#admittedMs.set(members, site.nowMs);
+    if (site.record.phase === "Closed") this.#serving.delete(members);
+    if (!site.serves || this.#serving.has(members)) return;
+    this.#serving.add(members);
+    const confirmed = site.confirmed.get(site.token);
+    site.confirmed.delete(site.token);
+    this.isBlind ||= confirmed === undefined;
+    if (spec.pair === undefined || this.#mayStartBlind(site)) return;
+    const newest = (await (confirmed?.bucket ?? site.bucket).turns()).all.at(-1);
+    const isFresh =
+      confirmed !== undefined && (this.#admittedMs.get(members) ?? 0) - confirmed.atMs < 60_000;
+    // A consent on the other side may overtake a claim on which the operator is about to act.
+    if (isFresh && hasAnyConsent) return;
+    assert.notEqual(
+      newest?.side,
+      otherThan(site.side),
+      `${site.side} begins to serve in the other side's turn`,
+    );
+    assert.ok(isFresh || !site.knowsTurns, `${site.side} begins to serve without a fresh claim`);
+  }
+
+  #mayStartBlind({ cluster, token }: PairSite): boolean {
+    const isPromoted = cluster.status?.transition?.restore?.standby !== undefined;
+    return (
+      this.consents.has(`force-${claimId(cluster, token)}`) ||
+      this.consents.has(consentFor("reopen", cluster)) ||
+      (isPromoted && this.consents.has(consentFor("force", cluster)))
+    );
+  }
+
+  /** No two writes get one revision. */
+  checkWrite({ side, revision }: PairSite): void {
+    assert.ok(
+      this.isBlind || !this.#revisions.has(revision),
+      `${side} repeats revision ${revision}`,
+    );
+    this.#revisions.add(revision);
+  }
+}

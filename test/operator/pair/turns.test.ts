@@ -1,0 +1,277 @@
+// Tests when a side claims a turn, and what it does after losing one. turn-rules.ts checks every start meanwhile.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { consentFor } from "../../../src/operator/types/index.ts";
+import { harm } from "../losses.ts";
+import { type Side, sides } from "./bucket.ts";
+import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
+import { manifest, Pair } from "./pair.ts";
+
+const [a, b] = sides;
+
+async function started(replicas = 1, knowsTurns = true): Promise<Pair> {
+  const pair = new Pair();
+  for (const side of sides) {
+    pair.apply(side, { replicas, ...manifest(a) });
+    pair.site(side).knowsTurns = knowsTurns;
+  }
+  await pair.assertServedBy(a);
+  pair.hasConsent = true;
+  return pair;
+}
+
+/** Only the standby gets the edit, as from the plugin. */
+async function promote(pair: Pair, action: "promote" | "force" = "force"): Promise<void> {
+  pair.apply(b, manifest(b, { consent: consentFor(action, pair.site(b).cluster) }));
+  await pair.settle();
+}
+
+const serving = (pair: Pair): Side[] => sides.filter((side) => pair.sites.get(side)?.serves);
+
+const severityOf = (pair: Pair, side: Side, reason: string): string | undefined =>
+  pair.site(side).cluster.status?.problems?.find((it) => it.reason === reason)?.severity;
+
+async function withoutQuorum(pair: Pair): Promise<void> {
+  loseQuorum(pair.site(a));
+  await pair.wait(30);
+}
+
+async function promoteDuringRestore(pair: Pair, knowsTurns: boolean): Promise<void> {
+  pair.delete(a);
+  pair.apply(a, manifest(a));
+  Object.assign(pair.site(a), { knowsTurns }).slow.add("seedJob");
+  await pair.until(() => pair.site(a).cluster.status?.pair?.start === "Restore");
+  await promote(pair, "promote");
+  pair.apply(a, manifest(b));
+  pair.site(a).slow.clear();
+  await pair.assertServedBy(b);
+}
+
+test("a restore that a promotion has overtaken becomes the standby, but serves without claims", async () => {
+  await promoteDuringRestore(await started(), true);
+  await assert.rejects(promoteDuringRestore(await started(1, false), false), /other side's turn/);
+});
+
+test("a side without a quorum learns of a promotion, is offered no recovery, and follows", async () => {
+  const pair = await started(3);
+  await withoutQuorum(pair);
+  const { id: incident = "", survivor = "" } = pair.site(a).cluster.status?.incident ?? {};
+  await promote(pair, "promote");
+  assert.equal(severityOf(pair, a, "TurnLost"), "Critical");
+  assert.equal(recover(pair, pair.site(a)), false);
+  pair.apply(a, { quorumRecovery: { incident, survivor } });
+  await pair.settle();
+  assert.notEqual(pair.site(a).cluster.status?.transition?.kind, "Recovery");
+  pair.consent(b, pair.advised(a, "follow"));
+  await pair.settle();
+  assert.equal(pair.site(a).cluster.status?.incident?.survivor, undefined);
+  await pair.wait(90);
+  await pair.assertServedBy(b);
+});
+
+const starts: Record<string, (pair: Pair) => unknown> = {
+  "a recovery": async (pair) => {
+    await withoutQuorum(pair);
+    assert.ok(recover(pair, pair.site(a)));
+  },
+  "a restore in place": (pair) => restoreInPlace(pair.site(a)),
+  "an adoption": (pair) => adopt(pair, pair.site(a)),
+};
+
+for (const [name, start] of Object.entries(starts)) {
+  const keepsServing = name === "a restore in place";
+
+  test(`${name} that a promotion has overtaken waits for either consent`, async () => {
+    for (const winner of sides) {
+      const pair = await started(3);
+      pair.site(a).slow.add("claimJob");
+      await start(pair);
+      await pair.settle();
+      await promote(pair);
+      pair.site(a).slow.clear();
+      await pair.settle();
+      assert.deepEqual(serving(pair), keepsServing ? sides : [b]);
+      assert.equal(severityOf(pair, a, "TurnLost"), "Critical");
+      if (winner === a) {
+        pair.consent(a, pair.advised(a, "force"));
+        await pair.settle();
+        assert.deepEqual(serving(pair), [a]);
+      }
+      pair.consent(winner, pair.advised(winner === a ? b : a, "follow"));
+      await pair.wait(90);
+      await pair.assertServedBy(winner);
+    }
+  });
+
+  test(`${name} without the storage goes on by consent, and claims later`, async () => {
+    const pair = await started(3);
+    await start(pair);
+    pair.site(a).slow.add("claimJob");
+    await pair.settle();
+    pair.bucket.isDown = true;
+    pair.site(a).slow.clear();
+    await pair.settle();
+    assert.equal(pair.site(a).serves, keepsServing);
+    assert.equal(severityOf(pair, a, "TurnNotClaimed"), "Error");
+    pair.consent(a, pair.advised(a, "force"));
+    await pair.wait(60);
+    assert.deepEqual([serving(pair), pair.bucket.claimKeys.length], [[a], 1]);
+    pair.bucket.isDown = false;
+    await pair.assertServedBy(a);
+    assert.equal(pair.site(a).cluster.status?.turn?.number, 2);
+  });
+}
+
+test("an empty side of a wrong prefix closes, whether that is corrected before or after the promotion", async () => {
+  for (const prefix of ["p", "wrong"]) {
+    const pair = await started();
+    pair.rules.isBlind = true;
+    pair.delete(a);
+    pair.apply(a, manifest(a));
+    pair.site(a).prefix = "wrong";
+    await pair.settle();
+    pair.site(a).prefix = prefix;
+    await pair.settle([a]);
+    await promote(pair);
+    pair.apply(a, manifest(b));
+    pair.site(a).prefix = "p";
+    await pair.settle();
+    assert.deepEqual(serving(pair), [b]);
+    pair.consent(b, pair.advised(a, "follow"));
+    await pair.assertServedBy(b);
+    assert.ok(pair.site(a).cluster.status?.abandoned?.backup);
+  }
+});
+
+test("a restore that is lost before it stores leaves its revisions to nobody", async () => {
+  const pair = await started();
+  for (const billions of [1, 2, 3]) {
+    pair.delete(a);
+    pair.apply(a, manifest(a));
+    pair.site(a).slow.add("archiver");
+    await pair.settle();
+    assert.deepEqual([serving(pair), Math.floor(pair.site(a).revision / 1e9)], [[a], billions]);
+  }
+});
+
+test("a promotion gives a claimant two minutes, and the claimant then confirms before it serves", async () => {
+  const pair = await started();
+  adopt(pair, pair.site(a));
+  pair.site(a).podsMax = 0;
+  await pair.settle();
+  await promote(pair, "promote");
+  assert.deepEqual(serving(pair), []);
+  await pair.wait(130);
+  await pair.wait(70);
+  assert.deepEqual([serving(pair), pair.site(a).sets.size], [[b], 0]);
+});
+
+test("a side that has lost its turn closes only for its own spec, and reopens by consent", async () => {
+  const pair = await started();
+  await promote(pair);
+  assert.deepEqual([serving(pair), severityOf(pair, a, "TurnLost")], [sides, "Critical"]);
+  for (const primary of [b, a]) {
+    pair.apply(a, manifest(primary));
+    await pair.settle();
+    assert.deepEqual(serving(pair), [b]);
+  }
+  pair.consent(a, pair.advised(a, "reopen"));
+  await pair.settle();
+  assert.deepEqual([serving(pair), severityOf(pair, a, "TurnLost")], [[a], undefined]);
+});
+
+test("a rollback does not close for a side that is gone, and the consent to take the turn back works once", async () => {
+  const pair = await started();
+  await promote(pair);
+  pair.delete(b);
+  await pair.wait(40);
+  pair.sync(b);
+  await pair.wait(15);
+  assert.deepEqual(serving(pair), [a]);
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.settle();
+  assert.equal(severityOf(pair, a, "TurnLost"), undefined);
+  pair.apply(b, manifest(a));
+  await pair.settle();
+  pair.apply(b, manifest(a, { consent: pair.advised(b, "follow") ?? "" }));
+  await pair.assertServedBy(a);
+  pair.hasConsent = true;
+  await promote(pair);
+  assert.equal(severityOf(pair, a, "TurnLost"), "Critical");
+});
+
+test("a missing or damaged claim closes nothing", async () => {
+  for (const isDamaged of [false, true]) {
+    const pair = await started();
+    await promote(pair);
+    const key = pair.bucket.claimKeys.at(-1) ?? "";
+    if (isDamaged) pair.bucket.plant(key, Buffer.from("{"));
+    else await pair.bucket.delete(key);
+    await pair.settle();
+    pair.apply(a, manifest(b));
+    pair.apply(b, manifest(a));
+    await pair.wait(400);
+    assert.deepEqual(serving(pair), sides);
+  }
+});
+
+test("a side whose claims were deleted claims again", async () => {
+  const pair = await started();
+  for (const key of pair.bucket.claimKeys) await pair.bucket.delete(key);
+  await pair.wait(400);
+  await pair.assertServedBy(a);
+  assert.equal(pair.bucket.claimKeys.length, 1);
+});
+
+test("a forced promotion without the storage claims later, and the earlier turn never closes it", async () => {
+  for (const primary of sides) {
+    const pair = await started();
+    pair.site(b).isCutOff = true;
+    await promote(pair);
+    assert.deepEqual(serving(pair), sides);
+    pair.sync(primary);
+    pair.site(b).isCutOff = false;
+    await pair.settle();
+    assert.deepEqual(serving(pair), primary === b ? [b] : sides);
+    assert.equal(severityOf(pair, primary === b ? a : b, "TurnLost"), "Critical");
+  }
+});
+
+test("without the storage, members restart, are replaced and are updated", async () => {
+  const pair = await started(3);
+  const site = pair.site(a);
+  pair.bucket.isDown = true;
+  for (const pod of site.pods.values()) pod.deleting = true;
+  await pair.wait(400);
+  harm(site, "leader", "volume-gone");
+  pair.apply(a, { version: "2.0.0" });
+  await pair.wait(400);
+  assert.match(site.says("Ready"), /^True Serving/);
+  assert.equal(site.cluster.status?.version, "2.0.0");
+});
+
+test("a planned switchover runs no Job for its claim, and reports no lost turn", async () => {
+  const pair = await started();
+  for (const side of sides) pair.site(side).slow.add("claimJob");
+  pair.sync(b);
+  await pair.until(() => {
+    assert.equal(severityOf(pair, a, "TurnLost"), undefined);
+    return pair.isServedBy(b);
+  });
+  assert.equal(pair.site(b).cluster.status?.turn?.number, 2);
+});
+
+test("sides with and without claims switch over, and count on from each other's turns", async () => {
+  const pair = await started(1, false);
+  const numbers = [];
+  for (const [at, primary] of [b, a, b, a, b].entries()) {
+    pair.site(a).knowsTurns = at > 0;
+    pair.site(b).knowsTurns = at > 2;
+    pair.sync(primary);
+    await pair.assertServedBy(primary);
+    numbers.push((await pair.bucket.turns()).lastNumber);
+    assert.equal((await pair.bucket.turns()).all.at(-1)?.side, primary);
+  }
+  assert.deepEqual(numbers, [1, 3, 4, 6, 7]);
+});
