@@ -27,6 +27,8 @@ export const features = {
   pair: "0.12",
   /** `claim`, and the variables by which `standby`, `reopen` and `archive` take part in turns. */
   turns: "0.14",
+  /** `reopen --only-void`. */
+  voiding: "0.14",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -206,6 +206,8 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
   readonly namesCluster: boolean;
   /** A closed cluster stays closed unless the storage shows that the handover is void. */
   readonly ifVoided?: true;
+  /** The members are lost, so only the storage is changed. */
+  readonly onlyVoid?: true;
   readonly pair?: PairNames & Claimant;
 }
 

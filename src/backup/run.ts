@@ -45,6 +45,8 @@ export async function runJob(
     case "hand-over":
       return (await import("./switchover/hand-over.ts")).handOver(options, job);
     case "reopen":
+      if (options.onlyVoid)
+        return (await import("./switchover/void.ts")).voidHandover(options, job);
       return (await import("./switchover/reopen.ts")).reopen(options, job);
     case "claim":
       return (await import("./turns/command.ts")).runClaim(options, job);

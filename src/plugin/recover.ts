@@ -1,6 +1,13 @@
 /** `kubectl quoin recover`: shows a lost quorum, and gives the consent to recover from it. */
 import { UsageError } from "../cli/index.ts";
-import { type EtcdCluster, type Incident, isFinal, resources } from "../operator/types/index.ts";
+import {
+  type EtcdCluster,
+  type Incident,
+  isFinal,
+  possibleSurvivors,
+  recoveryRefusal,
+  resources,
+} from "../operator/types/index.ts";
 import { readCluster } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
 import { type CommandContext, Refusal } from "./context.ts";
@@ -60,15 +67,16 @@ function refuseUnfit(
   if (quoted !== incident.id) {
     throw new Refusal(`${quoted} is not the open incident. Read the present one: ${again}`);
   }
-  if (cluster.spec.paused === true) {
+  const refusal = recoveryRefusal(cluster, incident, survivor);
+  if (refusal === "Paused") {
     throw new Refusal("remove spec.paused first: the operator recovers no paused cluster");
   }
-  const left = incident.members.filter((m) => m.state !== "Destroyed").map((m) => m.name);
-  if (left.length === 0) throw new Refusal("no volume is left: restore a backup instead");
-  if (survivor !== undefined && !left.includes(survivor)) {
+  const left = possibleSurvivors(incident);
+  if (refusal === "NoVolume") throw new Refusal("no volume is left: restore a backup instead");
+  if (refusal === "UnknownSurvivor") {
     throw new Refusal(`--survivor=${survivor} has no volume; choose one of ${left.join(", ")}`);
   }
-  if (survivor === undefined && incident.survivor === undefined) {
+  if (refusal === "NotOffered") {
     throw new Refusal(`the operator offers no recovery now: ${incident.message}`);
   }
 }

@@ -197,6 +197,7 @@ export const backupCommands = {
     flags: [
       flag("--id=ID", "the handover that has closed the cluster"),
       pairFlag("--if-voided"),
+      pairFlag("--only-void"),
       flag(
         "--bump-revision=N",
         "how far to jump beyond a forced standby (default or 0: 1000000000)",

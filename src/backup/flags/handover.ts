@@ -31,6 +31,7 @@ export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions 
   ...handoverOf(flags, env),
   namesCluster: !flags.lacks("cluster"),
   ...(flags.has("if-voided") && { ifVoided: true }),
+  ...(flags.has("only-void") && { onlyVoid: true }),
   ...optional("pair", reopeningPairOf(flags, env)),
   // With 0, the cluster would go on at the very revision of a standby that was promoted by force.
   revisionBump: flags.count("bump-revision") || defaultBump,

@@ -1,6 +1,7 @@
 /** Conditions of all resources, and the three that kstatus reads (Helm, Flux, `kubectl wait`). */
 import type { KubeObject } from "../runtime/objects.ts";
 import type { Reason, ReasonOwner, ReasonPlace } from "./reasons.ts";
+import type { Advice } from "./remedy.ts";
 
 type SummaryType = "Ready" | "Reconciling" | "Stalled";
 
@@ -77,9 +78,8 @@ export function nextCondition<T extends WithConditions, Type extends ConditionsO
 }
 
 /** Something that the user should know about. By default, it is reported in a cluster's Degraded. */
-export interface Problem<Name = ProblemReason> {
+export interface Problem<Name = ProblemReason> extends Advice {
   readonly reason: Name;
-  readonly message: string;
 }
 
 export type ProblemReason = Reason<"cluster", "Degraded" | "Ready">;

@@ -2,6 +2,7 @@
 import type { KubeObject } from "../runtime/objects.ts";
 import type { ObjectRef } from "./backup.ts";
 import type { ClusterHandover } from "./handover.ts";
+import { editRemedy, type Remedy } from "./remedy.ts";
 
 export interface PairSpec {
   /** `<namespace>/<name>` of both clusters. Only the first may begin without stored data. */
@@ -77,13 +78,18 @@ export const otherSideOf = (cluster: PairSide): string | undefined =>
 export const isPrimary = (cluster: PairSide): boolean =>
   cluster.spec.pair?.primary === sideOf(cluster);
 
-/** Ends a sentence of advice. A side that serves and is not the primary would hand over at the next chance. */
-export function howToConsent(
+/** A side that serves and is not the primary would hand over at the next chance, so the edit may set `primary` too. */
+export function consentRemedy(
   action: PairAction,
   cluster: PairSide,
   value = consentFor(action, cluster),
-): string {
-  const primary = action === "follow" ? otherSideOf(cluster) : sideOf(cluster);
-  const also = cluster.spec.pair?.primary === primary ? "" : ` and spec.pair.primary to ${primary}`;
-  return `set spec.pair.consent to ${value}${also}`;
+): Remedy {
+  const own = sideOf(cluster);
+  const other = otherSideOf(cluster) ?? own;
+  const primary = action === "follow" ? other : own;
+  const set = {
+    "spec.pair.consent": value,
+    ...(cluster.spec.pair?.primary !== primary && { "spec.pair.primary": primary }),
+  };
+  return editRemedy(set, `any writes that only ${action === "follow" ? own : other} has`);
 }

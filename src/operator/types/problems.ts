@@ -13,7 +13,7 @@ export interface FoundProblem extends Problem<ListedReason> {
   readonly severity?: Severity;
 }
 
-export type ClusterProblem = Required<FoundProblem>;
+export type ClusterProblem = Required<Omit<FoundProblem, "remedies">>;
 
 /** A stored problem may have a reason of another release. */
 const rowOf = ({ reason }: FoundProblem): ReasonRow =>

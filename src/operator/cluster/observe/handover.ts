@@ -35,12 +35,20 @@ export async function observeHandover(
   c: ObserveContext,
 ): Promise<ObservedHandover> {
   const { handover, demotion } = cluster.status ?? {};
-  const schedules = await listSchedules(cluster, c);
+  const all = await listSchedules(cluster, c);
+  const schedules = all.filter(({ spec }) => spec.continuous);
+  const plainSchedules = all.filter(({ spec }) => !spec.continuous);
   const job = handover && (await observeJob(cluster, c));
   const isNeeded = isHandingOver(cluster) || present.members.some((m) => m.probe?.closed);
   // The record is read last, so it has every change of a Job that has ended or is gone.
   const record = isNeeded ? await readRecord(present, endpoints, c) : undefined;
-  return { schedules, ...job, record, ...(demotion && (await observeDemotion(cluster, c))) };
+  return {
+    schedules,
+    plainSchedules,
+    ...job,
+    record,
+    ...(demotion && (await observeDemotion(cluster, c))),
+  };
 }
 
 async function listSchedules(
@@ -50,7 +58,7 @@ async function listSchedules(
   try {
     const within = { namespace, signal };
     const { items } = await reader.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
-    return items.filter(({ spec }) => spec.clusterRef.name === name && spec.continuous);
+    return items.filter(({ spec }) => spec.clusterRef.name === name);
   } catch (error) {
     if (isNotFound(error)) return []; // Its CRD is not installed.
     throw error;

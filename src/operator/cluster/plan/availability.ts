@@ -1,7 +1,7 @@
 /** Computes condition Available. */
 
 import { conditionOf, isMixed, type Problem, type Reason } from "../../types/index.ts";
-import { type Facts, isBriefSilence } from "./facts.ts";
+import { type Facts, hasQuorum, isBriefSilence } from "./facts.ts";
 import { hibernationOutage } from "./members/hibernation.ts";
 import { standbyStatus } from "./recovery/standby.ts";
 import { closedOutage } from "./switchover/report.ts";
@@ -24,7 +24,9 @@ export function availability(
     const message = `${f.voters.length} new and ${f.voterCount - f.voters.length} old members vote`;
     return { value: true, reason: "Importing", message };
   }
-  if (!bootstrapped && !isMixed(f.cluster))
+  const isLost =
+    (f.status.clusterID ?? f.status.incident) !== undefined && !hasQuorum(f) && !isBriefSilence(f);
+  if (!bootstrapped && !isMixed(f.cluster) && !isLost)
     return { value: false, reason: "Bootstrapping", message: ready };
   const outage = hibernationOutage(f) ?? closedOutage(f);
   if (outage !== undefined) return { value: false, ...outage };

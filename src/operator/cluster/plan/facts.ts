@@ -1,6 +1,7 @@
 /** Facts derived from an observation, and the constructors of plans. Every stage uses them. */
 
 import {
+  type Advice,
   conditionOf,
   type EtcdCluster,
   type EtcdClusterStatus,
@@ -127,8 +128,10 @@ const silenceMsMax = 15_000;
 const restartMsMax = 30_000;
 
 /** Whether the stored condition Available shows a quorum. */
-export function hadQuorum({ cluster }: Facts): boolean {
+export function hadQuorum({ cluster, status }: Facts): boolean {
   const available = conditionOf(cluster, "Available");
+  // A cluster serves before it has all of its first members.
+  if (available?.reason === "Bootstrapping") return status.clusterID !== undefined;
   return available?.status === "True" || available?.reason === "Closed";
 }
 
@@ -223,13 +226,16 @@ export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
 
-export const stopPlan = (reason: Stop["reason"], message: string, requeueMs = 10_000): Plan => ({
-  reason,
-  message,
-  busy: false,
-  problem: { reason, message },
-  requeueMs,
-});
+export function stopPlan(reason: Stop["reason"], text: string | Advice, requeueMs = 10_000): Plan {
+  const advice = typeof text === "string" ? { message: text } : text;
+  return {
+    reason,
+    message: advice.message,
+    busy: false,
+    problem: { reason, ...advice },
+    requeueMs,
+  };
+}
 
 export function deleteStep(
   target: Extract<Step, { kind: "delete" }>["target"],

@@ -38,6 +38,7 @@ import {
   bootstrapSource,
   bootstrapTransition,
   bootstrapValidated,
+  refillSeed,
 } from "./recovery/bootstrap-restore.ts";
 import { lostQuorum, quorumIncident, recovery } from "./recovery/recovery.ts";
 import { prepareSeed } from "./recovery/seed-access.ts";
@@ -222,6 +223,7 @@ function both(transition: Plan, present: Plan): Plan {
 function firstSeed(f: Facts): Plan | undefined {
   if (hasFormed(f.status)) return undefined;
   return (
+    refillSeed(f) ??
     heedPromote(f) ??
     pairStart(f) ??
     checkImport(f) ??

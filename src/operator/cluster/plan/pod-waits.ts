@@ -1,14 +1,19 @@
 /** Reports a pod that admission or the scheduler keeps out, with what ends the wait. Neither needs a quorum. */
 
-import type { Problem } from "../../types/index.ts";
+import { advise, type Problem, repairRemedy } from "../../types/index.ts";
 import { restoreResourcesAdvice, seedJobName } from "../objects/index.ts";
 import { type Facts, isRemoved } from "./facts.ts";
 import type { Diagnosis } from "./types.ts";
 
+const makeRoom = repairRemedy("RunPod", "make room on a node");
+
 export function podTrouble({ observed: { podTrouble: found } }: Facts): Problem | undefined {
   if (found?.reason !== "PodRefused") return found;
-  const message = `${found.message}. Change that policy, or satisfy it in spec.resources, spec.pod or spec.job`;
-  return { ...found, message };
+  const admit = repairRemedy(
+    "RunPod",
+    "Change that policy, or satisfy it in spec.resources, spec.pod or spec.job",
+  );
+  return { ...found, ...advise`${found.message}. ${admit}` };
 }
 
 export function pendingPod(f: Facts): Diagnosis | undefined {
@@ -23,17 +28,17 @@ export function pendingPod(f: Facts): Diagnosis | undefined {
     isJoining && m.volume?.capacity !== undefined
       ? `. It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}`
       : "";
-  const message = `${m.name} waits for a node (${m.pod?.stuck}): make room on a node, or change spec.resources or spec.pod${elsewhere}`;
-  return { reason: "MemberPending", message, members };
+  const advice = advise`${m.name} waits for a node (${m.pod?.stuck}): ${makeRoom}, or change spec.resources or spec.pod${elsewhere}`;
+  return { reason: "MemberPending", ...advice, members };
 }
 
 export function seedJobProblem(seed: string, stuck: string, isRestore: boolean): Problem {
   const advice = stuck.startsWith("Unschedulable")
-    ? ": make room on a node, or change spec.resources, spec.pod or spec.storage"
+    ? advise`: ${makeRoom}, or change spec.resources, spec.pod or spec.storage`
     : "";
   const ofRestore = isRestore ? `; ${restoreResourcesAdvice}` : "";
-  const message = `seed Job ${seedJobName(seed)} does not start (${stuck})${advice}${ofRestore}`;
-  return { reason: "SeedJobStuck", message };
+  const whole = advise`seed Job ${seedJobName(seed)} does not start (${stuck})${advice}${ofRestore}`;
+  return { reason: "SeedJobStuck", ...whole };
 }
 
 /** For a plan that stops before it reaches the seed, as under spec.paused. */

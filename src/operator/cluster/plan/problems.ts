@@ -105,7 +105,7 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const obstacle = isExplained ? undefined : ofStage;
   const pending = pendingPod(f);
   const causes = run(causeChecks);
-  const found = ranked([
+  const findings = [
     turnLost(f),
     obstacle,
     lacksQuorum(f, plan) ? quorumProblem(f) : undefined,
@@ -116,7 +116,8 @@ export function withProblems(f: Facts, decided: Plan): Plan {
     ...(isServing ? run(servingChecks) : []),
     pending,
     ...run(otherChecks),
-  ]);
+  ];
+  const found = ranked(findings);
   const isUnexplained = !found.some(endsReady);
   const problems = ranked([
     ...found,
@@ -126,7 +127,14 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   // NobodyServes is a result, so Degraded prefers its cause.
   const blocking = problems.filter((it) => endsReady(it) && it.reason !== "NobodyServes");
   const shown = obstacle ?? [...blocking, ...problems].find(isDegrading);
-  return { ...plan, problems, ...(shown && { problem: withCause(shown, causes[0]) }) };
+  const advised = found.map(({ message }) => findings.find((it) => it?.message === message));
+  const remedies = [...advised, plan].flatMap((it) => it?.remedies ?? []);
+  return {
+    ...plan,
+    problems,
+    ...(remedies.length > 0 && { remedies }),
+    ...(shown && { problem: withCause(shown, causes[0]) }),
+  };
 }
 
 /** An older operator or definition has stored no list, so Degraded stands in. */

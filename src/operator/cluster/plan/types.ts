@@ -12,6 +12,7 @@ import type {
   Problem,
   ProblemReason,
   Reason,
+  Remedy,
   TlsMode,
   WorkProgress,
 } from "../../types/index.ts";
@@ -245,6 +246,8 @@ export interface Plan {
   readonly busy: boolean;
   /** From a stage: what keeps it from going on. From `plan`: what condition Degraded shows. */
   readonly problem?: Problem;
+  /** From a stage: those that `message` names. From `plan`: those of the problems too, which come first. */
+  readonly remedies?: readonly Remedy[];
   /** Only `plan` sets it. */
   readonly problems?: readonly ClusterProblem[];
   readonly progress?: WorkProgress | undefined;

@@ -90,6 +90,9 @@ function newCluster(observed: ObservedRestore): RestorePlan {
     return end(observed, "Rejected", `choose another name in spec.clusterRef: ${what}.`);
   }
   const t = cluster.status?.transition;
+  const { newClusterToken: token, phase } = restore.status ?? {};
+  if (phase === "Growing" && token !== undefined && t?.token !== token)
+    return afterwards(observed, cluster, token);
   if (t === undefined) {
     const message = `EtcdCluster ${name} is starting${trouble(cluster)}`;
     return {

@@ -10,18 +10,15 @@ import {
   type EtcdRestore,
   hasFormed,
   hasTarget,
-  isHandingOver,
-  isHibernatedOrWaking,
-  isImporting,
-  isStandby,
   type PastRestore,
   pastRestore,
   restoredBy,
+  restoreObstacle,
 } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { silentMs } from "./safety-backup.ts";
 import { findSource } from "./source.ts";
-import { inPhase, isOver } from "./status.ts";
+import { inPhase } from "./status.ts";
 import { awaitPreFlight, end, type RestorePlan, soonMs, trouble } from "./types.ts";
 
 /** Resolves the target and the source, and latches both before anything is created. */
@@ -139,18 +136,17 @@ export function rival(
   { restore, preparing }: ObservedRestore,
   cluster: EtcdCluster,
 ): string | undefined {
-  // A restore that waited would replace the data, without a safety backup, whenever the cluster wakes.
-  if (isHibernatedOrWaking(cluster)) {
+  const obstacle = restoreObstacle(cluster);
+  if (obstacle === "Hibernated") {
     return `wake EtcdCluster ${cluster.metadata.name} and wait until it is Available or reports a lost quorum, then create a new EtcdRestore: it is hibernated. This one changed nothing.`;
   }
-  if (isStandby(cluster)) {
+  if (obstacle === "Standby") {
     return `restore into a new cluster, or promote EtcdCluster ${cluster.metadata.name} first: it is a standby. This one changed nothing.`;
   }
-  // A restore drops the record that keeps a closed cluster from taking writes.
-  if (isHandingOver(cluster)) {
+  if (obstacle === "Handover") {
     return `restore into a new cluster, or withdraw the handover of EtcdCluster ${cluster.metadata.name} or reopen it first: it is closed, or about to be. This one changed nothing.`;
   }
-  if (isImporting(cluster)) {
+  if (obstacle === "Import") {
     return `restore into a new cluster, or wait until the import of EtcdCluster ${cluster.metadata.name} has completed. This one changed nothing.`;
   }
   const waitFor = (what: string, phase: string): string =>
@@ -158,7 +154,7 @@ export function rival(
   if (preparing !== undefined) return waitFor(`restore ${requestOf(preparing)}`, "SafetyBackup");
   const t = cluster.status?.transition;
   if (t?.request === requestOf(restore)) return undefined;
-  if (t !== undefined && !isOver(t))
+  if (t !== undefined && obstacle === "Transition")
     return waitFor(`${t.kind.toLowerCase()} ${t.request}`, t.phase);
   return isSearching(cluster)
     ? waitFor(cluster.spec.pair ? "spec.pair" : "spec.bootstrap.restore", "PreFlight")

@@ -28,14 +28,20 @@ const component = "handover-job";
 /** Both commands have this name. */
 export const handoverJobName = ({ metadata }: EtcdCluster): string => `${metadata.name}-handover`;
 
-/** The command of `quoin backup` for this phase, and its own flags. */
-export const handoverCommand = ({ phase, id, standby, ifVoided }: ClusterHandover): string[] =>
-  phase === "Reopening"
+/** The command of `quoin backup` for this phase, and its own flags. `isVoiding` needs no member. */
+export function handoverCommand(
+  { phase, id, standby, ifVoided }: ClusterHandover,
+  isVoiding = false,
+): string[] {
+  if (isVoiding) return ["reopen", ...flagsOf({ id }), "--only-void"];
+  return phase === "Reopening"
     ? ["reopen", ...flagsOf({ id }), ...(ifVoided ? ["--if-voided"] : [])]
     : ["hand-over", ...flagsOf({ id, standby })];
+}
 
 interface HandoverOrder {
   readonly handover: ClusterHandover;
+  readonly isVoiding?: boolean;
   readonly schedule: EtcdBackupSchedule;
   /** The resourceVersion of the Secret that spec.auth names. The Job reads it only when it starts. */
   readonly loginVersion: string | undefined;
@@ -44,7 +50,7 @@ interface HandoverOrder {
 /** It has no deadline. It dials the members by name, because a closed member is not in the client Service. */
 export function buildHandoverJob(
   cluster: EtcdCluster,
-  { handover, schedule, loginVersion }: HandoverOrder,
+  { handover, isVoiding, schedule, loginVersion }: HandoverOrder,
   defaultImage: string,
 ): Job {
   const { namespace, name } = cluster.metadata;
@@ -55,7 +61,7 @@ export function buildHandoverJob(
     .map((m) => clientUrl(cluster, m.name))
     .sort()
     .join(",");
-  const command = handoverCommand(handover);
+  const command = handoverCommand(handover, isVoiding);
   const args = [
     "backup",
     ...command,

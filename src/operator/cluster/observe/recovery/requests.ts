@@ -126,7 +126,7 @@ async function listRestores(
 
 /**
  * The oldest request that is ready. Pure. Returns none until the previous request has copied its
- * outcome from status.transition, since it would otherwise look as if it had never run.
+ * outcome or the phase Growing from status.transition, since it would otherwise look as if it had never run.
  */
 export function nextRequest(
   cluster: EtcdCluster,
@@ -135,8 +135,9 @@ export function nextRequest(
   const open = restores.filter(
     (r) => !(r.status?.phase && isFinal(r.status.phase)) && isFor(cluster, r),
   );
-  const recorded = cluster.status?.transition?.request;
-  if (open.some((r) => requestOf(r) === recorded)) return undefined;
+  const { request: recorded, phase } = cluster.status?.transition ?? {};
+  const previous = open.find((r) => requestOf(r) === recorded);
+  if (previous && !(phase === "Growing" && previous.status?.phase === phase)) return undefined;
   const [next] = open
     .filter((r) => r.status?.phase === "Restoring" && r.metadata.deletionTimestamp === undefined)
     .filter((r) => r.spec.cancel !== true)

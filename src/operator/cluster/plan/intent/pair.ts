@@ -3,13 +3,14 @@
 import { anyHandover } from "../../../../backup/index.ts";
 import {
   asksToReopen,
+  consentRemedy,
   consentsTo,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  editRemedy,
   hasFormed,
   heededPromote,
   holdingField,
-  howToConsent,
   isClosed,
   isHandedOver,
   isHandingOver,
@@ -68,12 +69,13 @@ export function pairIntent(observed: Observed, pair: PairSpec, steps: StepsInten
     hasPromoteField: steps.promote !== undefined,
     warning: stepFieldWarning(side),
     advice: {
-      toForce: howToConsent("force", cluster),
-      toFollow: howToConsent("follow", cluster),
+      toForce: consentRemedy("force", cluster),
+      toFollow: consentRemedy("follow", cluster),
       toReopen: isFenced(cluster)
-        ? howToConsent("reopen", cluster)
-        : `set spec.pair.primary to ${sideOf(cluster)}`,
-      promoteField: "spec.pair.consent",
+        ? consentRemedy("reopen", cluster)
+        : editRemedy({ "spec.pair.primary": sideOf(cluster) }),
+      toForceOpen: consentRemedy("reopen", cluster),
+      toStayStandby: editRemedy({ "spec.pair.consent": null }),
       demoteField: "spec.pair.consent",
     },
   };

@@ -1,8 +1,10 @@
 /** Parses spec.handover and spec.bootstrap. Pure. */
 
-import { isHandedOver, usedTakeOver } from "../../../types/index.ts";
+import { editRemedy, isClosed, isHandedOver, usedTakeOver } from "../../../types/index.ts";
 import type { Observed } from "../../observe/types.ts";
 import type { StepsIntent } from "./types.ts";
+
+const standby = "spec.bootstrap.restore.standby";
 
 export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent {
   const { bootstrap, handover } = cluster.spec;
@@ -11,6 +13,12 @@ export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent
   const hasUsedTakeOver = takeOver !== undefined && usedHandovers.includes(usedTakeOver(takeOver));
   const isReplaced = replaces !== undefined && replaces === clusterID;
   const demotion = isHandedOver(cluster) ? "AfterHandover" : "GivingUp";
+  const reopening = {
+    "spec.handover.id": last?.id ?? "",
+    "spec.handover.standby": last?.standby ?? "none/none",
+    "spec.handover.reopen": true,
+  };
+  const toForceOpen = editRemedy(reopening, "any writes that the standby has taken");
   return {
     kind: "Steps",
     restore: bootstrap?.restore,
@@ -27,10 +35,14 @@ export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent
     },
     demote: isReplaced ? demotion : undefined,
     advice: {
-      toForce: "set standby.promote to Force",
-      toFollow: `set standby.replaces to "${clusterID}"`,
-      toReopen: `set spec.handover to {id: ${last?.id}, standby: ${last?.standby ?? "none/none"}, reopen: true}`,
-      promoteField: "standby.promote",
+      toForce: editRemedy({ [`${standby}.promote`]: "Force" }, "the source's later writes"),
+      toFollow: editRemedy(
+        { [`${standby}.replaces`]: clusterID ?? "" },
+        "any writes that only this cluster has",
+      ),
+      toReopen: isClosed(cluster) ? toForceOpen : editRemedy({ "spec.handover": null }),
+      toForceOpen,
+      toStayStandby: editRemedy({ [`${standby}.promote`]: null }),
       demoteField: "standby.replaces",
     },
   };

@@ -5,6 +5,7 @@ import type {
   BootstrapImport,
   BootstrapRestore,
   EtcdBackupSchedule,
+  Remedy,
 } from "../../../types/index.ts";
 import type { Resolution } from "../../observe/index.ts";
 
@@ -33,18 +34,20 @@ interface Steps {
 }
 
 /** How a message asks for a step, in the form that the spec uses. */
-interface Advice {
-  readonly toForce: string;
-  readonly toFollow: string;
-  readonly toReopen: string;
-  readonly promoteField: string;
+interface StepAdvice {
+  readonly toForce: Remedy;
+  readonly toFollow: Remedy;
+  /** Takes a handover back, with a consent only if that is needed. */
+  readonly toReopen: Remedy;
+  readonly toForceOpen: Remedy;
+  readonly toStayStandby: Remedy;
   readonly demoteField: string;
 }
 
 /** From spec.handover and spec.bootstrap. */
 export interface StepsIntent extends Steps {
   readonly kind: "Steps";
-  readonly advice: Advice;
+  readonly advice: StepAdvice;
   /** standby.takeOver is left over from an earlier switchover. */
   readonly hasUsedTakeOver: boolean;
 }
@@ -52,7 +55,7 @@ export interface StepsIntent extends Steps {
 /** From spec.pair, and the fields of single steps that count as its consents. */
 export interface PairIntent extends Steps {
   readonly kind: "Pair";
-  readonly advice: Advice;
+  readonly advice: StepAdvice;
   readonly side: string;
   readonly otherSide: string;
   readonly isPrimary: boolean;

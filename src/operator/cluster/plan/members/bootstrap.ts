@@ -5,10 +5,12 @@
 
 import { changedCodes, type JobReport, parseArtifactKey } from "../../../../backup/index.ts";
 import {
+  advise,
   hasFormed,
   hasReason,
   hasTarget,
   type LatchedTls,
+  repairRemedy,
   type TlsMode,
 } from "../../../types/index.ts";
 import {
@@ -306,7 +308,7 @@ export function bringUpSeed(f: Facts, incarnation: NewIncarnation): Plan | undef
   const m = incarnation.members.find((x) => x.name === name);
   const volume = m?.volume;
   if (m === undefined || volume === undefined) {
-    if (m?.statefulSet !== undefined) return lostSeedVolume(name);
+    if (m?.statefulSet !== undefined) return lostSeedVolume(f, name);
     if (m?.job !== undefined) return dropJob(incarnation, m.job);
     const source = sourceDigest(incarnation.source);
     const object = buildVolume(f.cluster, {
@@ -356,10 +358,12 @@ function startSeed(
   return withStuckPod(wait, m);
 }
 
-function lostSeedVolume(name: string): Plan {
+function lostSeedVolume({ cluster }: Facts, name: string): Plan {
+  const command = `run kubectl -n ${cluster.metadata.namespace} delete statefulset ${name}`;
+  const remedy = repairRemedy("DeleteStatefulSet", command, "any writes that it has taken");
   return stopPlan(
     "SeedVolumeLost",
-    `delete this EtcdCluster and create it again: the volume of seed ${name} disappeared before the cluster first answered`,
+    advise`the volume of seed ${name} disappeared before the cluster first answered. To begin again with a new one, ${remedy}`,
   );
 }
 
@@ -445,9 +449,9 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
     const { reason: code = "Failed" } = report;
     const history = f.intent.restore?.source.history;
     const advice = failureAdvice(report, f.observed.standby !== undefined && history !== undefined);
-    const shown = `${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${remedy(f, report, source, retry)}.`;
+    const shown = advise`${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${repairRemedy("MendJob", remedy(f, report, source, retry))}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
-    return { ...wait, problem: { reason: "RestoreFailed", message: shown } };
+    return { ...wait, problem: { reason: "RestoreFailed", ...shown } };
   }
   if (job.state === "failed") {
     return stopPlan("SeedJobFailed", `look at the logs of Job ${name}; ${retry}`);

@@ -4,6 +4,8 @@
  */
 
 import {
+  type Advice,
+  advise,
   type BootstrapRestore,
   conditionOf,
   droppedSetting,
@@ -11,6 +13,7 @@ import {
   type Job,
   overruledFields,
   type ResolvedSource,
+  repairRemedy,
   rivalFields,
   type SourceLocation,
   sideOf,
@@ -95,6 +98,15 @@ export function bootstrapSource(f: Facts): Plan | undefined {
   return removeLookUp(f) ?? sourceMissing(`${found.reason}: ${found.message}`);
 }
 
+/** A seed whose volume was lost before it served is filled again, once its StatefulSet is gone. */
+export function refillSeed(f: Facts): Plan | undefined {
+  const t = bootstrapTransition(f);
+  const { volume, statefulSet } = f.members.find((m) => m.name === t?.seed) ?? {};
+  if (t?.phase !== "Validating" || (volume ?? statefulSet) !== undefined) return undefined;
+  const again = { ...t, expected: {}, phases: [] };
+  return latchPhase(f, again, "Restoring", `the volume of ${t.seed} is gone: filling a new one`);
+}
+
 /** A manifest that was merged into a restore under way must not move it to other data. */
 function keepSource(f: Facts, t: Transition, restore: BootstrapRestore): Plan | undefined {
   const [latched, asked] = [t.restore?.source.location, restore.source.location];
@@ -112,10 +124,10 @@ function keepSource(f: Facts, t: Transition, restore: BootstrapRestore): Plan | 
   return { ...plan, warning: { reason: "RestoreWarning", message } };
 }
 
-const sourceMissing = (why: string): Plan =>
+const sourceMissing = (why: string | Advice): Plan =>
   stopPlan(
     "RestoreSourceMissing",
-    `${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
+    advise`${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
   );
 
 export function latchSource(
@@ -172,11 +184,14 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
 }
 
 /** Runs `job` again and again, and reports why it has found no backup. */
-export function awaitLookUp(f: Facts, job: Job, { kind, message, next }: NoBackup): Plan {
+export function awaitLookUp(f: Facts, job: Job, result: NoBackup & Advice): Plan {
+  const { kind, message, next } = result;
+  const mend = repairRemedy("MendJob", "mend that, and the Job tries again");
+  const advice = kind === "troubled" ? advise`${message}: ${mend}` : advise`${result}`;
   if (kind !== "running" && next === undefined)
     return f.intent.kind === "Pair"
-      ? stopPlan("RestoreSourceMissing", message)
-      : sourceMissing(message);
+      ? stopPlan("RestoreSourceMissing", advice)
+      : sourceMissing(advice);
   const work =
     next === "create"
       ? stepPlan({ kind: "create", object: job }, "Restoring", message)

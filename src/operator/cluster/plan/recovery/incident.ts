@@ -3,16 +3,29 @@
  * lose, and the command to consent. See src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import { conditionOf, type Incident } from "../../../types/index.ts";
-import { quorum } from "../../objects/index.ts";
+import {
+  type Advice,
+  advise,
+  commandRemedy,
+  conditionOf,
+  editRemedy,
+  hasFormed,
+  type Incident,
+  joinAdvice,
+  recoveryRefusal,
+  repairRemedy,
+  sideOf,
+} from "../../../types/index.ts";
+import { forQuota, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, hadQuorum, hasQuorum, isHealthy, stepPlan } from "../facts.ts";
+import { type Facts, hadQuorum, hasQuorum, isHealthy, msSince, stepPlan } from "../facts.ts";
 import { volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
 import { turnLost } from "../turns/lost.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplateAdvice } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
+import { promoteInstead, withoutVolumes } from "./no-volume.ts";
 import { isBeforeSwitch, isUnderWay, msInPhase } from "./phases.ts";
 
 export type IncidentMember = Incident["members"][number];
@@ -55,7 +68,12 @@ const lostSince = (f: Facts): string => availability(f)?.lastTransitionTime ?? f
 
 function isLost(f: Facts): boolean {
   const condition = availability(f);
-  if (f.status.bootstrapped !== true || condition?.status !== "False" || hadQuorum(f)) return false;
+  if (!hasFormed(f.status) || condition?.status !== "False" || hadQuorum(f)) return false;
+  // Adopted members have not answered yet, so they get the time of a start.
+  const isStarting =
+    msSince(f, condition.lastTransitionTime) < forQuota(f.cluster, resumeMsMax) ||
+    f.members.some((m) => m.pod?.young !== false);
+  if (f.status.clusterID === undefined && isStarting) return false;
   if (f.members.some((m) => isStopped(f, m))) return false;
   // Give a new incarnation time to answer.
   const { transition } = f.status;
@@ -80,16 +98,17 @@ function isStopped(f: Facts, m: ObservedMember): boolean {
 }
 
 /** Why no recovery is offered now, and what to do instead. */
-export const recoveryObstacle = (f: Facts): string | undefined =>
+export const recoveryObstacle = (f: Facts): Advice | string | undefined =>
   firmObstacle(f) ?? unprovenTemplate(f);
 
 /** Naming a survivor does not override these. */
-export const firmObstacle = (f: Facts): string | undefined => takenTurn(f) ?? stoppedByHand(f);
+export const firmObstacle = (f: Facts): Advice | string | undefined =>
+  takenTurn(f) ?? stoppedByHand(f);
 
-function takenTurn(f: Facts): string | undefined {
+function takenTurn(f: Facts): Advice | string | undefined {
   if (f.status.demotion !== undefined) return "this cluster is becoming a standby";
   const lost = turnLost(f);
-  return lost && `this side has lost the pair's turn. First ${lost.message}`;
+  return lost && advise`this side has lost the pair's turn. First ${lost}`;
 }
 
 function stoppedByHand(f: Facts): string | undefined {
@@ -115,7 +134,7 @@ export function describe(f: Facts, before: Incident): Incident {
     before.survivor === undefined && f.cluster.spec.quorumRecovery?.incident === before.id;
   const id = wasRefused && survivor !== undefined ? newId(f) : before.id;
   const next = { ...kept, id, members, ...(survivor === undefined ? {} : { survivor }) };
-  return { ...next, message: messageOf(f, next) };
+  return { ...next, message: incidentAdvice(f, next).message };
 }
 
 /** Every member that the cluster had, including those whose objects are gone. */
@@ -237,7 +256,7 @@ const votersOf = ({ status }: Facts, members: readonly IncidentMember[]): Incide
     return last?.learner !== true && (last?.id !== undefined || name !== status.joining);
   });
 
-function messageOf(f: Facts, incident: Incident): string {
+export function incidentAdvice(f: Facts, incident: Incident): Advice {
   const { id, since, members } = incident;
   const of = (...states: IncidentMember["state"][]) =>
     members.filter((m) => states.includes(m.state));
@@ -254,22 +273,29 @@ function messageOf(f: Facts, incident: Incident): string {
     ...outlook(f, incident, members.length - destroyed.length, may.length > 0),
   ];
   // No final full stop, because the last part is a command to copy.
-  return parts.join(". ");
+  return joinAdvice(parts, ". ");
 }
 
 /** What can be done: wait, consent, or restore. */
-function outlook(f: Facts, incident: Incident, left: number, mayReturn: boolean): string[] {
-  const { id, members } = incident;
+function outlook(
+  f: Facts,
+  incident: Incident,
+  left: number,
+  mayReturn: boolean,
+): (Advice | string)[] {
+  const { members } = incident;
   const obstacle = left > 0 ? recoveryObstacle(f) : takenTurn(f);
-  if (obstacle !== undefined) return [`No recovery is offered, because ${obstacle}`];
+  if (obstacle !== undefined) return [advise`No recovery is offered, because ${obstacle}`];
   const survivor = members.find((m) => m.name === incident.survivor);
   if (survivor === undefined) {
-    return ["No volume is left to recover from: restore a backup with an EtcdRestore"];
+    return [advise`No volume is left to recover from: ${withoutVolumes(f)}`, ...promoteInstead(f)];
   }
   const voters = votersOf(f, members);
   const back =
     voters.filter((m) => m.state !== "Destroyed").length >= quorum(voters.length)
-      ? ["Bringing back the members that may be alive returns the quorum without any loss"]
+      ? [
+          advise`${repairRemedy("RunPod", "Bringing back the members that may be alive")} returns the quorum without any loss`,
+        ]
       : [];
   const ahead = members.filter((m) => known(m) && compareLogs(m, survivor) < 0);
   const more = ahead.map((m) => `${m.name} had its ${position(m)}`);
@@ -282,6 +308,21 @@ function outlook(f: Facts, incident: Incident, left: number, mayReturn: boolean)
     ...back,
     ...(full === undefined ? [] : [`Before you consider a recovery, note that ${full}`]),
     `Recovery would keep ${survivor.name} with its whole log (${position(survivor)}); ${loss}`,
-    `To consent${mayReturn ? ", once the members that may be alive are given up" : ""}: ${consentCommand(f, id)}`,
+    ...promoteInstead(f),
+    offer(f, incident, mayReturn),
   ];
+}
+
+function offer(f: Facts, incident: Incident, mayReturn: boolean): Advice {
+  const refusal = recoveryRefusal(f.cluster, incident);
+  if (refusal === "Paused") return advise`To recover, first ${editRemedy({ "spec.paused": null })}`;
+  if (refusal !== undefined)
+    return advise`A recovery has to wait for the end of ${f.status.transition?.request}`;
+  const command = ["recover", `--incident=${incident.id}`];
+  const recover = commandRemedy(
+    sideOf(f.cluster),
+    command,
+    "any writes that only the other members had",
+  );
+  return advise`To consent${mayReturn ? ", once the members that may be alive are given up" : ""}, ${recover}. Without the plugin: ${consentCommand(f, incident.id)}`;
 }

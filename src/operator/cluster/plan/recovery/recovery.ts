@@ -4,7 +4,15 @@
  * src/operator/cluster/DESIGN.md#quorum-recovery.
  */
 
-import type { Incident, Problem, Transition } from "../../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  type Incident,
+  type Problem,
+  possibleSurvivors,
+  recoveryRefusal,
+  type Transition,
+} from "../../../types/index.ts";
 import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
 import { deleteStep, type Facts, isBriefSilence, isHealthy, stepPlan, waitPlan } from "../facts.ts";
@@ -14,6 +22,7 @@ import {
   describe,
   firmObstacle,
   type IncidentMember,
+  incidentAdvice,
   incident as incidentStage,
   position,
   recoveryObstacle,
@@ -40,18 +49,18 @@ export function quorumIncident(f: Facts): Plan | undefined {
 /** Without a linearizable member list, all later stages have to wait. */
 export function lostQuorum(f: Facts): Plan | undefined {
   if (f.observed.live !== undefined) return undefined;
-  const message = quorumMessage(f);
-  const wait = waitPlan("WaitingForQuorum", message);
-  return isBriefSilence(f) ? wait : { ...wait, problem: { reason: "QuorumLost", message } };
+  const advice = quorumAdvice(f);
+  const wait = waitPlan("WaitingForQuorum", advice.message);
+  return isBriefSilence(f) ? wait : { ...wait, problem: { reason: "QuorumLost", ...advice } };
 }
 
 export function quorumProblem(f: Facts): Problem {
   const { transition } = f.status;
   const isRecovery = transition?.kind === "Recovery" && isBeforeSwitch(f, transition);
-  const message = isRecovery
-    ? `Recovering from incident ${transition.request}: ${transition.message}${alternatives(f, transition)}`
-    : quorumMessage(f);
-  return { reason: "QuorumLost", message };
+  const advice = isRecovery
+    ? advise`Recovering from incident ${transition.request}: ${transition.message}${alternatives(f, transition)}`
+    : quorumAdvice(f);
+  return { reason: "QuorumLost", ...advice };
 }
 
 /** What to do if the survivor does not come up. */
@@ -59,19 +68,21 @@ function alternatives(f: Facts, t: Transition): string {
   const left = f.members.filter((m) => m.volume?.joinOrder !== undefined).map((m) => m.name);
   if (t.phase === "PreFlight" || t.phase === "Switching") return "";
   if (left.length === 0) {
-    return ". No other disk is left. If the survivor's disk or node fails permanently, restore a backup into a new EtcdCluster, then delete this one";
+    return ". No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place";
   }
   return `. If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: ${left.join(", ")}`;
 }
 
 /** Describes the lost quorum, and why a consent was refused if it was. */
-function quorumMessage(f: Facts): string {
+function quorumAdvice(f: Facts): Advice {
   const total = f.status.members?.filter((m) => !m.learner).length ?? f.members.length;
   const silent = f.members.filter((m) => !isHealthy(m)).map((m) => nameWithTrouble(m));
   const plain = `no quorum of ${total} members answers; not healthy: ${silent.join(", ") || "none"}`;
   const consent = consentOf(f);
-  const shown = f.status.incident ? describe(f, f.status.incident).message : plain;
-  return consent.kind === "refused" ? `${consent.message}. ${shown}` : shown;
+  const shown = f.status.incident
+    ? incidentAdvice(f, describe(f, f.status.incident))
+    : { message: plain };
+  return consent.kind === "refused" ? advise`${consent.message}. ${shown}` : shown;
 }
 
 const nameWithTrouble = (m: ObservedMember): string =>
@@ -95,23 +106,23 @@ function consentOf(f: Facts): Consent {
       `spec.quorumRecovery quotes incident ${asked.incident}, which ${why}; the present one is ${incident.id}, and nothing is done`,
     );
   }
-  if (transition !== undefined && isBeforeSwitch(f, transition)) {
+  const { survivor } = asked;
+  const refusal = recoveryRefusal(f.cluster, incident, survivor);
+  if (transition !== undefined && refusal === "Transition") {
     return refused(
       `spec.quorumRecovery waits for the end of ${transition.kind.toLowerCase()} ${transition.request} (${transition.phase}). Deleting that request does not stop it. If it fails, this recovery starts`,
     );
   }
-  const left = incident.members.filter((m) => m.state !== "Destroyed");
-  if (left.length === 0) return refused("spec.quorumRecovery cannot help: no volume is left");
+  if (refusal === "NoVolume") return refused("spec.quorumRecovery cannot help: no volume is left");
   const isOffered = recoveryObstacle(f) === undefined && incident.survivor !== undefined;
   // Naming the survivor overrides a failed template, which may not be the real cause.
   if (!isOffered && (asked.survivor === undefined || firmObstacle(f) !== undefined)) {
     return refused("spec.quorumRecovery is not carried out while no recovery is offered");
   }
-  const { survivor } = asked;
   if (survivor === undefined) return { kind: "given", incident };
-  if (left.some((m) => m.name === survivor)) return { kind: "given", incident, survivor };
+  if (refusal !== "UnknownSurvivor") return { kind: "given", incident, survivor };
   return refused(
-    `spec.quorumRecovery.survivor ${survivor} has no volume left; choose one of ${left.map((m) => m.name).join(", ")}, or none`,
+    `spec.quorumRecovery.survivor ${survivor} has no volume left; choose one of ${possibleSurvivors(incident).join(", ")}, or none`,
   );
 }
 
@@ -283,7 +294,8 @@ function usableDisks(f: Facts): MemberDisk[] {
 }
 
 function unusable(f: Facts, disk: InspectedDisk): string | undefined {
-  if (disk.clusterID !== f.status.clusterID) return `it holds data of cluster ${disk.clusterID}`;
+  if (disk.clusterID !== (f.status.clusterID ?? disk.clusterID))
+    return `it holds data of cluster ${disk.clusterID}`;
   if (disk.lastLogIndex === 0) return "its log is empty";
   return disk.removed ? "it was removed from the cluster before" : undefined;
 }

@@ -4,7 +4,15 @@
  */
 
 import { takeOverText } from "../../../../backup/index.ts";
-import { type ClusterStandby, howToConsent, releaseWith, sideOf } from "../../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  type ClusterStandby,
+  commandRemedy,
+  consentRemedy,
+  releaseWith,
+  sideOf,
+} from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts.ts";
 import type { Plan } from "../types.ts";
@@ -109,7 +117,7 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
   if (state === "Failing")
     return waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
   if (state === "AwaitingConsent" && f.intent.promote === "IfSourceStopped") {
-    return { ...waitPlan("AwaitingConsent", consentMessage(f), 2_000), isScheduled: true };
+    return { ...waitPlan("AwaitingConsent", "", 2_000), ...consentAdvice(f), isScheduled: true };
   }
   if (state === "Promoting" || f.intent.promote !== undefined) {
     return waitPlan("Promoting", `Job ${job} replays the rest of the archived log${at}`, 1_000);
@@ -120,10 +128,10 @@ function waitIn(f: Facts, { state, revision }: ClusterStandby, job: string): Pla
     const work = hasShownRoom(f) && !standbyRoomProblem(f) ? "catches up" : "waits for room";
     const how =
       f.intent.kind === "Pair"
-        ? `once that side names ${sideOf(f.cluster)} as the primary. If that side is lost, ${howToConsent("promote", f.cluster)}`
+        ? advise`once that side names ${sideOf(f.cluster)} as the primary. If that side is lost, ${consentRemedy("promote", f.cluster)}`
         : `by handover ${id}`;
-    const message = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} ${how}`;
-    return { reason: isReady ? state : "Standby", message, busy: false, requeueMs: 2_000 };
+    const advice = advise`the standby ${isReady ? "is ready" : work} to take over from ${sourceName(f)} ${how}`;
+    return { reason: isReady ? state : "Standby", ...advice, busy: false, requeueMs: 2_000 };
   }
   const used =
     f.intent.kind === "Steps" && f.intent.hasUsedTakeOver
@@ -141,7 +149,8 @@ const sourceName = (f: Facts): string => following(f)?.restore?.source.location.
 const command = ({ cluster: { metadata } }: Facts): string =>
   `kubectl quoin -n ${metadata.namespace} promote ${metadata.name}`;
 
-function consentMessage(f: Facts): string {
-  const { toForce, promoteField } = f.intent.advice;
-  return `the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now and lose its later writes, ${toForce}, or run ${command(f)} --force. To stay a standby, remove ${promoteField}`;
+function consentAdvice(f: Facts): Advice {
+  const { toForce, toStayStandby } = f.intent.advice;
+  const force = commandRemedy(sideOf(f.cluster), ["promote", "--force"], "the same");
+  return advise`the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now, ${toForce}, or ${force}. To stay a standby, ${toStayStandby}`;
 }

@@ -6,7 +6,7 @@
 import {
   cancelledMessage,
   hasReason,
-  isHandingOver,
+  restoreObstacle,
   type Transition,
 } from "../../../types/index.ts";
 import { forQuota, podName, revisionBump, seedJobName, sourceDigest } from "../../objects/index.ts";
@@ -57,17 +57,20 @@ export function transition(f: Facts): Plan | undefined {
   const next: ObservedIncarnation = f.observed.next ?? { members: [] };
   if (t === undefined || !isUnderWay(t)) {
     const leftovers =
-      t?.kind === "Restore" && t.phase === "Failed" ? removeLeftovers(next) : undefined;
+      t?.phase === "Failed" &&
+      (t.kind === "Restore" || next.members.every((m) => m.volume?.deleting !== false))
+        ? removeLeftovers(t, next)
+        : undefined;
     return leftovers ?? takeRequest(f);
   }
-  if (t.token === f.status.clusterToken) return undefined;
+  if (t.token === f.status.clusterToken) return takeRequest(f);
   return t.phase === "Switching" ? switchOver(f, t) : beside(f, t, next);
 }
 
 /** Latches the request. After that, deleting the EtcdRestore does not stop the restore. */
 function takeRequest(f: Facts): Plan | undefined {
   const { request: asked } = f.observed;
-  if (asked === undefined || isHandingOver(f.cluster)) return undefined;
+  if (asked === undefined || restoreObstacle(f.cluster) !== undefined) return undefined;
   const { revision, ...what } = asked;
   const expected =
     revision === undefined ? {} : { revision: revision + revisionBump(what.restore) };
@@ -90,7 +93,7 @@ function beside(f: Facts, t: Transition, next: ObservedIncarnation): Plan {
   if (t.kind === "Recovery") {
     // A recovery never gives up: the survivor's volume is the only copy, and waiting loses nothing.
     // bringUpSeed() reports any problem.
-    if (seed?.volume === undefined) return takeOver(f, t);
+    if (seed?.volume === undefined || seed.volume.deleting) return takeOver(f, t);
   } else {
     const hopeless = refusedSize(f, t, seed) ?? reasonToGiveUp(f, t, seed);
     if (hopeless !== undefined) return fail(f, t, hopeless);
@@ -191,11 +194,11 @@ function fail(f: Facts, t: Transition, why: string): Plan {
 }
 
 /**
- * Deletes the objects of a failed restore, whose volume holds only a copy. Never for a recovery.
+ * Deletes the objects of a failed restore, whose volume holds only a copy. Those of a recovery go only if their volume is lost.
  */
-function removeLeftovers(next: ObservedIncarnation): Plan | undefined {
+function removeLeftovers({ kind }: Transition, next: ObservedIncarnation): Plan | undefined {
   const clean = (step: Parameters<typeof stepPlan>[0], what: string) =>
-    stepPlan(step, "CleaningUp", `the restore failed: deleting its ${what}`);
+    stepPlan(step, "CleaningUp", `the ${kind.toLowerCase()} failed: deleting its ${what}`);
   for (const { name, statefulSet, job, volume } of next.members) {
     if (statefulSet && !statefulSet.deleting) {
       return clean(deleteStep("StatefulSet", name, statefulSet.uid), `StatefulSet ${name}`);

@@ -19,8 +19,9 @@ import {
   reopeningClaimId,
 } from "../../objects/index.ts";
 import type { ObservedLookUp } from "../../observe/types.ts";
-import { deleteStep, type Facts, stepPlan, waitPlan } from "../facts.ts";
+import { deleteStep, type Facts, hasQuorum, stepPlan, waitPlan } from "../facts.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
+import { isBeforeSwitch } from "../recovery/phases.ts";
 import type { LatchSet, Plan } from "../types.ts";
 
 /** The definition has the same limit. */
@@ -56,7 +57,12 @@ function reopenedTurn({ cluster, intent, status: { handover: h } }: Facts): Latc
 
 /** It only takes steps, so that repairs go on while a handover waits. report.ts says what it waits for. */
 export function handover(f: Facts): Plan | undefined {
-  return followMembers(f) ?? followJob(f) ?? followSpec(f) ?? runJob(f);
+  return (
+    followMembers(f) ??
+    (isVoiding(f) ? followVoiding(f) : followJob(f)) ??
+    followSpec(f) ??
+    runJob(f)
+  );
 }
 
 export const staysClosed = ({ status: { handover: h } }: Facts): boolean =>
@@ -98,7 +104,40 @@ function followMembers(f: Facts): Plan | undefined {
 export function presentJob(f: Facts): ObservedLookUp | undefined {
   const { job } = f.observed.handover ?? {};
   const h = f.status.handover;
-  return h && job?.controlled && job.source === handoverCommand(h).join(" ") ? job : undefined;
+  return h && job?.controlled && job.source === handoverCommand(h, isVoiding(f)).join(" ")
+    ? job
+    : undefined;
+}
+
+/**
+ * Whether the handover has to end without the members, who have lost their quorum. They may have closed
+ * unseen, so only the storage can tell. That is also how a takeover is confirmed if the Job has missed it.
+ */
+export function isVoiding(f: Facts): boolean {
+  const { handover: h, incident, demotion, transition } = f.status;
+  if (!h?.standby || !incident || demotion || hasQuorum(f)) return false;
+  if (!isHandingOver(f.cluster) || h.phase === "HandedOver") return false;
+  if (transition?.kind === "Recovery" && isBeforeSwitch(f, transition)) return false;
+  const isTaken = handoverSchedule(f)?.status?.archive?.turn?.handover === h.id;
+  return isWithdrawn(f) || h.phase === "Reopening" || isTaken;
+}
+
+/** Members that return closed make the handover Closed again. */
+function followVoiding(f: Facts): Plan | undefined {
+  const h = f.status.handover;
+  if (h === undefined) return undefined;
+  const { report, stuck } = presentJob(f) ?? {};
+  const result = report?.handover;
+  const hasTried = (report ?? stuck) !== undefined || handoverSchedule(f) === undefined;
+  const isForced = h.phase === "Reopening" && !h.ifVoided;
+  if (result?.outcome === "Voided" || (isForced && hasTried)) {
+    const { revision: _r, stored: _s, ...open } = h;
+    const how = result?.outcome === "Voided" ? "voided in the storage" : "given up by consent";
+    return enter(f, { ...open, phase: "Withdrawn" }, `${how}, because the quorum is lost`);
+  }
+  if (result === undefined) return undefined;
+  const taken = { ...h, phase: "HandedOver", stored: true, revision: result.revision } as const;
+  return enter(f, taken, `${h.standby} has taken over`);
 }
 
 function followJob(f: Facts): Plan | undefined {
@@ -170,7 +209,8 @@ function followSpec(f: Facts): Plan | undefined {
       { id, standby, phase: "Withdrawn" },
       "it was set before the cluster had formed",
     );
-  if (asked.reopen !== undefined) return undefined;
+  // Without a quorum it could not go on, and would only keep a restore out.
+  if (asked.reopen !== undefined || !hasQuorum(f)) return undefined;
   const next = { id, standby, ...(schedule && { schedule }) };
   return enter(f, { ...next, phase: "Preparing" }, `waiting until ${standby} can take over`);
 }
@@ -188,6 +228,7 @@ export function handoverSchedule(f: Facts): EtcdBackupSchedule | undefined {
 /** The handover, while it needs a Job. The operator's own close names no standby, so nobody takes over. */
 export function runningHandover(f: Facts): ClusterHandover | undefined {
   const { handover: h, demotion } = f.status;
+  if (isVoiding(f)) return h;
   if (h === undefined || demotion !== undefined || isWithdrawn(f)) return undefined;
   const isAwaited = (h.phase === "Preparing" || h.phase === "Closed") && h.standby !== undefined;
   return isAwaited || h.phase === "Reopening" ? h : undefined;
@@ -200,7 +241,11 @@ function runJob(f: Facts): Plan | undefined {
   const { job } = f.observed.handover ?? {};
   const h = runningHandover(f);
   // A pod on a dead node never ends, and clients wait. The record keeps that pod from closing the cluster again.
-  if (h?.phase === "Reopening" && job?.controlled && (job.deleting || !presentJob(f))) {
+  if (
+    (h?.phase === "Reopening" || isVoiding(f)) &&
+    job?.controlled &&
+    (job.deleting || !presentJob(f))
+  ) {
     const { name, uid } = job;
     const step = { kind: "delete", target: "Job", name, uid, leavesPods: true } as const;
     return stepPlan(step, "Reopening", `deleting Job ${name}, to reopen the cluster`);
@@ -210,11 +255,17 @@ function runJob(f: Facts): Plan | undefined {
     stepPlan(deleteStep("Job", name, uid), "CleaningUp", `deleting Job ${name}: ${why}`);
   if (job && !(h && presentJob(f))) return remove(job, "it is no longer needed");
   const schedule = handoverSchedule(f);
-  if (h === undefined || schedule === undefined || f.observed.live === undefined) return undefined;
-  const order = { handover: h, schedule, loginVersion: f.observed.loginVersion };
+  if (h === undefined || schedule === undefined) return undefined;
+  if (f.observed.live === undefined && !isVoiding(f)) return undefined;
+  const order = {
+    handover: h,
+    isVoiding: isVoiding(f),
+    schedule,
+    loginVersion: f.observed.loginVersion,
+  };
   const object = buildHandoverJob(f.cluster, order, f.context.defaultImage);
   if (job === undefined) {
-    if (h.phase === "Preparing" && !mayClose(f)) return undefined;
+    if (h.phase === "Preparing" && !mayClose(f) && !isVoiding(f)) return undefined;
     return stepPlan(
       { kind: "create", object },
       reasonIn(h),

@@ -5,6 +5,7 @@
 
 import {
   type AbandonedWrites,
+  advise,
   type Demotion,
   type EtcdBackupSchedule,
   hasFormed,
@@ -33,7 +34,7 @@ import { isBeforeSwitch, latchPhase } from "../recovery/phases.ts";
 import { turnSchedule } from "../turns/claims.ts";
 import { rivalTurn } from "../turns/lost.ts";
 import type { LatchSet, Plan } from "../types.ts";
-import { stopEverything, withoutMembers } from "./start-over.ts";
+import { mayBeginAgain, stopEverything, withoutMembers } from "./start-over.ts";
 
 const reason = "BecomingStandby";
 
@@ -62,18 +63,18 @@ export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
   if (successor === undefined || (rival && rival.side !== successor.cluster)) return undefined;
   const follow = f.intent.advice.toFollow;
   if (hasReopenedSince(f.cluster, successor)) {
-    const message = `keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
-    return { reason: "SuccessorFound", message };
+    const advice = advise`keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
+    return { reason: "SuccessorFound", ...advice };
   }
   const how =
     successor.revision > 0
       ? `was promoted from it, and has its writes up to revision ${successor.revision}`
       : "has taken its place, and is not known to have any of its writes";
-  const advice = f.status.demotion
+  const steps = f.status.demotion
     ? "move the clients"
-    : `move the clients, then ${follow}, or delete this cluster`;
-  const message = `${advice}: ${successor.cluster} ${how}`;
-  return { reason: "SuccessorFound", message };
+    : advise`move the clients, then ${follow}, or delete this cluster`;
+  const advice = advise`${steps}: ${successor.cluster} ${how}`;
+  return { reason: "SuccessorFound", ...advice };
 }
 
 /** Why standby.replaces is not carried out. The cluster is managed as usual meanwhile. */
@@ -89,7 +90,7 @@ export function demotionRefusal(f: Facts): string | undefined {
   // Without the turn, a transition would never end.
   if (transition !== undefined && isBeforeSwitch(f, transition) && !rivalTurn(f))
     return refused(`wait for ${transition.request}`, "that is replacing the members");
-  if (isHandedOver(f.cluster)) return undefined;
+  if (isHandedOver(f.cluster) || mayBeginAgain(f)) return undefined;
   if (hibernation !== undefined)
     return refused("end the hibernation", "the members may have writes that no other cluster has");
   const successor = findSuccessor(f);
@@ -255,7 +256,10 @@ function startAnew(f: Facts, d: Demotion): Plan {
     );
   const status = { ...f.status, clusterToken: token, seed: member };
   const { step } = latchSource({ ...f, status }, restore, source);
-  const pair: PairStatus = demote === "AfterHandover" ? { start: "Standby" } : { yields: true };
+  // Members that were merely lost have yielded to nobody, so their archive still counts.
+  const yields = d.fromRevision !== undefined || isHandedOver(f.cluster);
+  const pair: PairStatus =
+    demote === "AfterHandover" ? { start: "Standby" } : { ...(yields && { yields }) };
   const set: LatchSet = {
     ...withoutMembers(f),
     ...(step?.kind === "latch" && step.set),

@@ -1,6 +1,6 @@
 /** Reports a switchover whose pause does not end. See src/operator/cluster/DESIGN.md#handovers. */
 
-import type { Problem } from "../../../types/index.ts";
+import { type Advice, advise, type Problem, repairRemedy } from "../../../types/index.ts";
 import { forQuota } from "../../objects/index.ts";
 import { type Facts, msSince } from "../facts.ts";
 import { msInPhase } from "../recovery/phases.ts";
@@ -10,26 +10,26 @@ import { withoutStorage } from "./report.ts";
 const pauseMsMax = 60_000;
 
 /** The operator's own close names no standby. A reopening that hangs is the same outage. */
-function onSource(f: Facts): string | undefined {
+function onSource(f: Facts): Advice | undefined {
   const { handover: h, demotion } = f.status;
   if (h?.standby === undefined || h.revision === undefined || demotion) return undefined;
   if (h.phase !== "Closed" && h.phase !== "Reopening") return undefined;
   if (msSince(f, h.since) < pauseMsMax) return undefined;
-  return `look at the status of ${h.standby}: this cluster is still closed for handover ${h.id}, and that one is not known to serve${withoutStorage(f)}`;
+  return advise`look at the status of ${h.standby}: this cluster is still closed for handover ${h.id}, and that one is not known to serve${withoutStorage(f)}`;
 }
 
 /** The client Service selects the seed once it is validated. A promotion has closed no source. */
-function onSuccessor(f: Facts): string | undefined {
+function onSuccessor(f: Facts): Advice | undefined {
   const t = f.status.transition;
   if (t?.restore?.standby === undefined || t.phase !== "Validating") return undefined;
   const { job, pod } = f.members.find((m) => m.name === t.seed) ?? {};
   const id = job?.report?.handover?.id;
   const limitMs = pod?.running ? forQuota(f.cluster, pauseMsMax) : pauseMsMax;
   if (id === undefined || msInPhase(f, t) < limitMs) return undefined;
-  return `get ${t.seed} to serve, or delete this cluster and reopen its source: that has closed for handover ${id}, which this cluster has taken`;
+  return advise`${repairRemedy("RunPod", `get ${t.seed} to serve`)}, or ${f.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source: that has closed for handover ${id}, which this cluster has taken`;
 }
 
 export function nobodyServes(f: Facts): Problem | undefined {
-  const message = onSource(f) ?? onSuccessor(f);
-  return message === undefined ? undefined : { reason: "NobodyServes", message };
+  const advice = onSource(f) ?? onSuccessor(f);
+  return advice && { reason: "NobodyServes", ...advice };
 }

@@ -2,15 +2,18 @@
 
 import { neededRelease } from "../../../../backup/index.ts";
 import {
+  type Advice,
+  advise,
+  consentRemedy,
   type EtcdBackupSchedule,
   hasFormed,
   hasReason,
-  howToConsent,
   isHandedOver,
   type Job,
   otherSideOf,
   type PairStatus,
   type Problem,
+  repairRemedy,
 } from "../../../types/index.ts";
 import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
 import { type Facts, stepPlan, stopPlan } from "../facts.ts";
@@ -103,8 +106,7 @@ export function pairStart(f: Facts): Plan | undefined {
       start: "Standby",
     });
   }
-  if (result.kind !== "empty")
-    return awaitLookUp(f, job, { ...result, message: withAdvice(f, result) });
+  if (result.kind !== "empty") return awaitLookUp(f, job, { ...result, ...withAdvice(f, result) });
   const step = { kind: "latch", set: { transition: undefined } } as const;
   const why = "the storage has nothing of either side, so this side begins";
   return withStart(stepPlan(step, "Bootstrapping", why), { start: "New", ...seen });
@@ -115,18 +117,20 @@ function withStart(plan: Plan, pair: PairStatus): Plan {
   return { ...plan, step: { kind: "latch", set: { ...set, startedEmpty: undefined } } };
 }
 
-function withAdvice(f: Facts, { kind, message }: NoBackup): string {
+function withAdvice(f: Facts, { kind, message }: NoBackup): Advice {
   const { report } = f.observed.lookUpJob ?? {};
   const other = otherSideOf(f.cluster);
   const force = f.intent.advice.toForce;
-  if (kind === "running") return `${message}. If ${other} serves, it waits for that side's base`;
+  if (kind === "running")
+    return advise`${message}. If ${other} serves, it waits for that side's base`;
   if (hasReason(report, "OtherSideSilent"))
-    return `${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
+    return advise`${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
   if (hasReason(report, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
-    return `${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
-  if (hasReason(report, "ArtifactMissing")) return `${message}. To accept that loss, ${force}`;
-  if (!hasReason(report, "SidesDiverged")) return message;
-  return `${message}. If the clients use ${other}, ${f.intent.advice.toFollow}. Otherwise stop that side, and ${force}`;
+    return advise`${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
+  if (hasReason(report, "ArtifactMissing"))
+    return advise`${message}. To accept that loss, ${force}`;
+  if (!hasReason(report, "SidesDiverged")) return { message };
+  return advise`${message}. If the clients use ${other}, ${f.intent.advice.toFollow}. Otherwise stop that side, and ${force}`;
 }
 
 /** The look-up of a side that has handed over, until it becomes the standby. */
@@ -162,8 +166,12 @@ export function pairProblem(f: Facts): Problem | undefined {
   const other = otherSideOf(f.cluster);
   // A recovery of the closed members makes a cluster that no handover has ended.
   if (result.kind === "failed" && hasReason(f.observed.lookUpJob?.report, "SidesDiverged"))
-    return blocked(`${result.message}. If ${other} serves, ${f.intent.advice.toFollow}`);
+    return {
+      reason: "HandoverBlocked",
+      ...advise`${result.message}. If ${other} serves, ${f.intent.advice.toFollow}`,
+    };
   const why = result.kind === "found" ? "The newest data is this side's" : result.message;
-  const message = `check ${other} and its schedule: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${howToConsent("reopen", f.cluster)}`;
-  return blocked(imageAdvice(f)) ?? { reason: "NobodyServes", message };
+  const check = repairRemedy("MendJob", `check ${other} and its schedule`);
+  const advice = advise`${check}: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${consentRemedy("reopen", f.cluster)}`;
+  return blocked(imageAdvice(f)) ?? { reason: "NobodyServes", ...advice };
 }

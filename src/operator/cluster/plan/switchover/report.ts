@@ -2,12 +2,15 @@
 
 import { neededRelease } from "../../../../backup/index.ts";
 import {
+  type Advice,
+  advise,
   type ClusterHandover,
+  consentRemedy,
   hasReason,
-  howToConsent,
   isClosed,
   isHandingOver,
   type Problem,
+  repairRemedy,
 } from "../../../types/index.ts";
 import { handoverJobName } from "../../objects/index.ts";
 import { type Facts, isBriefSilence, waitPlan } from "../facts.ts";
@@ -15,6 +18,7 @@ import { rivalTurn } from "../turns/lost.ts";
 import type { Plan } from "../types.ts";
 import {
   handoverSchedule,
+  isVoiding,
   isWithdrawn,
   mayClose,
   newHandover,
@@ -58,39 +62,39 @@ function jobProblem(f: Facts): string | undefined {
   if (logged !== undefined) return undefined;
   if (report?.outcome !== "Failed" || hasReason(report, "Interrupted"))
     return stuck && `Job ${name}: ${stuck}`;
-  const needed = neededRelease(report, "handover");
+  const needed = neededRelease(report, isVoiding(f) ? "voiding" : "handover");
   if (needed === undefined) return `Job ${name} has failed and runs again: ${report.message}`;
   return `set spec.version or spec.image to ${needed}: the cluster's image is too old for a handover`;
 }
 
-function specProblem(f: Facts): string | undefined {
+function specProblem(f: Facts): Advice | string | undefined {
   const asked = f.intent.handover;
   const h = f.status.handover;
   if (h?.phase === "Failed" && asked?.id === h.id)
     return `give spec.handover and the standby's takeOver a new ID: ${h.message}`;
   if (newHandover(f) === undefined || f.status.demotion !== undefined) return undefined;
   if (isClosed(f.cluster))
-    return `${f.intent.advice.toReopen}: handover ${h?.id} has closed the cluster`;
+    return advise`${f.intent.advice.toReopen}: handover ${h?.id} has closed the cluster`;
   return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
 }
 
 /** Neither side serves, and the Job has waited for longer than a takeover should need. */
-function outage(f: Facts): string | undefined {
+function outage(f: Facts): Advice | undefined {
   const logged = presentJob(f) && f.observed.handover?.logged;
   if (f.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
-  return `mend the cause, or ${f.intent.advice.toReopen}: no cluster serves. ${logged.problem}`;
+  return advise`${repairRemedy("MendJob", "mend the cause")}, or ${f.intent.advice.toReopen}: no cluster serves. ${logged.problem}`;
 }
 
 /** What keeps spec.handover or standby.replaces from being carried out. */
 export function handoverProblem(f: Facts): Problem | undefined {
-  const message = demotionRefusal(f) ?? specProblem(f) ?? jobProblem(f) ?? outage(f);
-  return message === undefined ? undefined : { reason: "HandoverBlocked", message };
+  const found = demotionRefusal(f) ?? specProblem(f) ?? jobProblem(f) ?? outage(f);
+  return found === undefined ? undefined : { reason: "HandoverBlocked", ...advise`${found}` };
 }
 
 /** Ends the message of a reopening that has to void its handover first. */
-export const withoutStorage = ({ cluster, status: { handover: h } }: Facts): string =>
+export const withoutStorage = ({ cluster, status: { handover: h } }: Facts): Advice | string =>
   h?.ifVoided
-    ? `. If the storage stays out of reach, make sure that ${h.standby} does not serve, and ${howToConsent("reopen", cluster)}`
+    ? advise`. If the storage stays out of reach, make sure that ${h.standby} does not serve, and ${consentRemedy("reopen", cluster)}`
     : "";
 
 /** What a cluster that has no other work reports during a handover, and while it is closed. */
@@ -102,7 +106,10 @@ export function handoverWait(f: Facts): Plan | undefined {
   if (isWithdrawn(f))
     return waitPlan("HandingOver", `withdrawing handover ${h.id}: waiting for Job ${job} to end`);
   if (h.phase === "Reopening")
-    return waitPlan("Reopening", `waiting for Job ${job}${detail}${withoutStorage(f)}`, 1_000);
+    return {
+      ...waitPlan("Reopening", "", 1_000),
+      ...advise`waiting for Job ${job}${detail}${withoutStorage(f)}`,
+    };
   if (h.phase === "Preparing") {
     const what =
       presentJob(f) || mayClose(f)
@@ -124,10 +131,10 @@ export function handoverWait(f: Facts): Plan | undefined {
   const rival = rivalTurn(f)?.side;
   const next = rival
     ? `${rival} has the pair's turn`
-    : `To serve again, ${f.intent.advice.toReopen}`;
-  const message = `${closed}${until}${detail}. ${next}`;
-  if (until === "") return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
-  return { ...waitPlan("HandingOver", message, 1_000), isScheduled: true };
+    : advise`To serve again, ${f.intent.advice.toReopen}`;
+  const advice = advise`${closed}${until}${detail}. ${next}`;
+  if (until === "") return { reason: "Closed", ...advice, busy: false, requeueMs: 15_000 };
+  return { ...waitPlan("HandingOver", "", 1_000), ...advice, isScheduled: true };
 }
 
 /** The reason and message of Available=False, if the cluster is closed and has not lost its quorum. */

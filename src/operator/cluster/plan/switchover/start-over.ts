@@ -1,5 +1,6 @@
 /** Gives up a side's members, so that it begins again from the storage. */
 
+import { possibleSurvivors } from "../../../types/index.ts";
 import { seedJobName } from "../../objects/index.ts";
 import { deleteStep, type Facts, stepPlan } from "../facts.ts";
 import { stopAll } from "../members/hibernation.ts";
@@ -63,3 +64,7 @@ export function startOver(f: Facts): Plan | undefined {
     stopEverything(f, "ClaimingTurn") ?? stepPlan({ kind: "latch", set }, "ClaimingTurn", message)
   );
 }
+
+/** A side of a pair that has no volume left has nothing to give up, so `follow` needs no successor. */
+export const mayBeginAgain = ({ intent, status: { incident } }: Facts): boolean =>
+  intent.kind === "Pair" && incident !== undefined && possibleSurvivors(incident).length === 0;

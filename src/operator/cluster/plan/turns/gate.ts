@@ -1,7 +1,7 @@
 /** Keeps clients from a pair's new members until those hold the turn. See src/operator/cluster/DESIGN.md#claims. */
 
 import { type ClaimedTurn, neededRelease } from "../../../../backup/index.ts";
-import { type ClusterTurn, howToConsent } from "../../../types/index.ts";
+import { advise, type ClusterTurn, consentRemedy, repairRemedy } from "../../../types/index.ts";
 import { claimJobName, forcedClaimId } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, waitPlan } from "../facts.ts";
 import { stopAll } from "../members/hibernation.ts";
@@ -124,9 +124,9 @@ function awaitClaim(f: Facts, members: NewMembers): Plan {
     waitPlan(reason, `waiting for Job ${claimJobName(f.cluster)}`, 1_000);
   const cause = obstacle(f, members);
   if (cause === undefined) return work;
-  const consent = howToConsent("force", f.cluster, `force-${members.id}`);
-  const message = `${cause}. The new members serve once they have claimed the pair's turn. To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`;
-  return { ...work, problem: { reason: "TurnNotClaimed", message } };
+  const consent = consentRemedy("force", f.cluster, `force-${members.id}`);
+  const advice = advise`${repairRemedy("MendJob", cause)}. The new members serve once they have claimed the pair's turn. To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`;
+  return { ...work, problem: { reason: "TurnNotClaimed", ...advice } };
 }
 
 /** Clients know the names of adopted members. So these start only with the turn, and stop if it is lost before they answer. */

@@ -2,7 +2,8 @@
 
 import type { NewestTurn } from "../../../../backup/index.ts";
 import {
-  howToConsent,
+  advise,
+  consentRemedy,
   isClosed,
   lostTurn,
   otherSideOf,
@@ -27,8 +28,8 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
   const members = newMembers(f);
   const id = members?.id ?? claimId(cluster, f.status.clusterToken);
   const toServe = isClosed(cluster)
-    ? howToConsent("reopen", cluster)
-    : howToConsent("force", cluster, `force-${id}-${rival.number}`);
+    ? consentRemedy("reopen", cluster)
+    : consentRemedy("force", cluster, `force-${id}-${rival.number}`);
   const cause =
     rival.side === undefined
       ? `the claim of turn ${rival.number} is damaged`
@@ -38,8 +39,8 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
     : members
       ? "does not let its new members serve"
       : "must not serve";
-  const message = `choose the side that goes on: ${cause}, so this side ${state}. To give up the writes that only this side has, move the clients to ${other}, and ${f.intent.advice.toFollow}. To go on here without the writes of ${other}, make sure that no client uses it, and ${toServe}`;
-  return { reason: "TurnLost", message };
+  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. To follow ${other}, move the clients there, and ${f.intent.advice.toFollow}. To go on here, make sure that no client uses ${other}, and ${toServe}`;
+  return { reason: "TurnLost", ...advice };
 }
 
 /**

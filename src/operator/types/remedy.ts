@@ -1,0 +1,86 @@
+/** What a person can do about a problem, as a value. See src/operator/cluster/DESIGN.md#remedies. */
+
+/** Work outside Quoin. */
+export type RepairName =
+  /** Let a pod be admitted, scheduled and started. */
+  | "RunPod"
+  /** Mend what a Job's error names, which is usually the storage. */
+  | "MendJob"
+  | "DeleteStatefulSet"
+  /** Find a backup of which no schedule knows. */
+  | "FindBackup";
+
+type Step =
+  /** By the path of the field in this EtcdCluster. null removes it. */
+  | { readonly kind: "Edit"; readonly set: Readonly<Record<string, string | boolean | null>> }
+  /** The arguments of `kubectl quoin`. None needs quotes. */
+  | { readonly kind: "Command"; readonly args: readonly string[] }
+  | { readonly kind: "Repair"; readonly repair: RepairName; readonly text: string };
+
+/** `loses` completes "this loses". It is set whenever the step can lose writes or backups. */
+export type Remedy = Step & { readonly loses?: string | undefined };
+
+/** A message, and the remedies that it names. */
+export interface Advice {
+  readonly message: string;
+  readonly remedies?: readonly Remedy[];
+}
+
+export const editRemedy = (
+  set: Extract<Step, { kind: "Edit" }>["set"],
+  loses?: string,
+): Remedy => ({ kind: "Edit", set, loses });
+
+export const repairRemedy = (repair: RepairName, text: string, loses?: string): Remedy => ({
+  kind: "Repair",
+  repair,
+  text,
+  loses,
+});
+
+/** `cluster` is `<namespace>/<name>`. */
+export function commandRemedy(
+  cluster: string,
+  [command = "", ...flags]: readonly string[],
+  loses?: string,
+): Remedy {
+  const [namespace = "", name = ""] = cluster.split("/");
+  return { kind: "Command", args: ["-n", namespace, command, name, ...flags], loses };
+}
+
+function stepText(step: Step): string {
+  if (step.kind === "Repair") return step.text;
+  if (step.kind === "Command") return `run kubectl quoin ${step.args.join(" ")}`;
+  const fields = Object.entries(step.set);
+  // YAML would read some IDs as numbers.
+  const shown = (value: string | boolean): string =>
+    /^[0-9a-f]+$/.test(`${value}`) ? `"${value}"` : `${value}`;
+  const set = fields.flatMap(([path, value]) =>
+    value === null ? [] : `${path} to ${shown(value)}`,
+  );
+  const removed = fields.flatMap(([path, value]) => (value === null ? `remove ${path}` : []));
+  return [...(set.length > 0 ? [`set ${set.join(" and ")}`] : []), ...removed].join(" and ");
+}
+
+/** An instruction that begins in lower case. */
+export const remedyText = (remedy: Remedy): string =>
+  remedy.loses ? `${stepText(remedy)} (this loses ${remedy.loses})` : stepText(remedy);
+
+type Part = string | number | undefined | Remedy | Advice;
+
+function adviceOf(part: Part): Advice {
+  if (typeof part !== "object") return { message: String(part ?? "") };
+  return "message" in part ? part : { message: remedyText(part), remedies: [part] };
+}
+
+export function joinAdvice(parts: readonly Part[], separator = ""): Required<Advice> {
+  const all = parts.map(adviceOf);
+  return {
+    message: all.map(({ message }) => message).join(separator),
+    remedies: all.flatMap(({ remedies = [] }) => remedies),
+  };
+}
+
+/** A template whose values may be remedies, so that a message cannot name other steps than it carries. */
+export const advise = (texts: TemplateStringsArray, ...parts: Part[]): Required<Advice> =>
+  joinAdvice(texts.flatMap((text, at) => [text, parts[at]]));
