@@ -1840,7 +1840,7 @@ spec:
                     number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
                     scope: {type: string, description: "The other side and the storage for which the number counts."}
                     confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
-                    forced: {type: boolean, description: "The members serve by a consent, and claim once the storage answers."}
+                    forcedAt: {type: string, format: date-time, description: "Since when the members serve by a consent. They claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object

@@ -99,8 +99,8 @@ export interface TurnClaimOptions extends PairNames, Claimant, Pick<SourceCluste
   /** The last turn that the claim may follow. Without it, the claim follows any turn of its own side. */
   readonly after?: number;
   readonly isAdopted: boolean;
-  /** The members serve already, by a consent. */
-  readonly isForced: boolean;
+  /** Since when the members serve by a consent (RFC 3339). */
+  readonly forcedAt?: string;
 }
 
 /** The running cluster that a snapshot is taken from. */

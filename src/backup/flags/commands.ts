@@ -219,7 +219,7 @@ export const backupCommands = {
       flag("--bump-revision=N", "begin this far beyond earlier turns (default 0)"),
       flag("--after=N", "follow turn N of either side, and no later one"),
       flag("--adopted", "do not follow a claim with another token"),
-      flag("--force", "follow any turn, unless this claim has been overtaken"),
+      flag("--forced-at=TIME", "follow any turn but a later promotion, and only once"),
       resultFormat,
       ...storageFlags,
     ],

@@ -66,6 +66,6 @@ export function claimOptions(flags: FlagValues): TurnClaimOptions {
     bump: flags.count("bump-revision") ?? 0,
     ...optional("after", flags.count("after")),
     isAdopted: flags.has("adopted"),
-    isForced: flags.has("force"),
+    ...optional("forcedAt", flags.time("forced-at")),
   };
 }

@@ -19,7 +19,14 @@ export async function runClaim(options: TurnClaimOptions, job: ClaimJob): Promis
 }
 
 function mayFollow(options: TurnClaimOptions, newest: PairTurn, wasOvertaken: boolean): boolean {
-  if (options.isForced) return !wasOvertaken;
+  if (options.forcedAt !== undefined) {
+    // A promotion has a consent of its own. A wrong clock only changes which side asks the user.
+    const isPromotion =
+      newest.side === options.otherSide && newest.sourceHistory && !newest.handover;
+    return (
+      !wasOvertaken && !(isPromotion && (newest.claimedMs ?? 0) > Date.parse(options.forcedAt))
+    );
+  }
   if (options.after !== undefined) return newest.number <= options.after;
   if (newest.side !== options.side) return false;
   // Adopted volumes may be of a cluster that this side has replaced since.

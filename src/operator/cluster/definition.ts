@@ -77,8 +77,10 @@ export async function droppedFields(
 ): Promise<string[]> {
   // The volumes keep past restores too, so those fields never have to hold up a recovery.
   // Without ancestors, retention only keeps more backups. Without `turn`, a side never closes by itself.
-  const { restores: _r, failedRestores: _f, ancestors: _a, turn: _t, ...needed } = set;
-  const fields = Object.keys(withLatch({}, needed));
+  const { restores: _r, failedRestores: _f, ancestors: _a, turn, ...needed } = set;
+  const others = Object.keys(withLatch({}, needed));
+  // A latch of nothing else would be repeated without end.
+  const fields = others.length === 0 && turn ? ["turn"] : others;
   if (fields.length === 0) return [];
   const tried = { ...cluster, status: withLatch(cluster.status ?? {}, set) };
   const { status } = await api.replaceStatus(resources.etcdClusters, tried, signal, "dryRun");

@@ -37,8 +37,8 @@ export interface ClusterTurn {
   readonly scope?: string;
   /** When the operator last saw the claim succeed (RFC 3339). */
   readonly confirmedAt?: string;
-  /** The members serve by a consent, so the claim may follow any turn. */
-  readonly forced?: boolean;
+  /** Since when the members serve by a consent, without a claim (RFC 3339). */
+  readonly forcedAt?: string;
 }
 
 /**

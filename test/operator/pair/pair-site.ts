@@ -145,6 +145,8 @@ export class PairSite extends Site {
     this.#turn = reportedTurn(this.schedule, this.cluster, this.#watch?.turns.newest);
     const awaitsSource =
       seen.standby && this.promote === "IfSourceStopped" && !this.isSourceStopped;
+    const isAdopting =
+      seen.live && (this.cluster.status?.seed ?? this.cluster.status?.clusterID) === undefined;
     const aged = (job: ObservedLookUp | undefined) =>
       job && { ...job, idleMs: this.nowMs - (this.#activeMs.get(job.uid) ?? 0) };
     const closed =
@@ -155,7 +157,11 @@ export class PairSite extends Site {
     return {
       ...seen,
       ...(members && { next: { ...seen.next, members } }),
-      handover: { ...seen.handover, schedules: this.hasSchedule ? [this.schedule] : [] },
+      handover: {
+        ...seen.handover,
+        ...(isAdopting && { record: this.record }),
+        schedules: this.hasSchedule ? [this.schedule] : [],
+      },
       ...(awaitsSource && { standby: { ...seen.standby, report: { state: "AwaitingConsent" } } }),
       lookUpJob: aged(this.lookUpJob),
       claimJob: aged(this.claimJob),

@@ -275,3 +275,113 @@ test("sides with and without claims switch over, and count on from each other's 
   }
   assert.deepEqual(numbers, [1, 3, 4, 6, 7]);
 });
+
+test("adopted volumes of a closed side take the turn only when they reopen", async () => {
+  const pair = await started();
+  await promote(pair);
+  pair.sync(b);
+  await pair.settle();
+  adopt(pair, pair.site(a));
+  await pair.settle();
+  for (const [action, winner] of [
+    ["force", b],
+    ["reopen", a],
+  ] as const) {
+    pair.consent(a, pair.advised(a, action));
+    await pair.wait(20);
+    assert.deepEqual(serving(pair), [winner]);
+  }
+});
+
+test("a client Service that was left does not let adopted volumes skip the claim", async () => {
+  const pair = await started();
+  const site = pair.site(a);
+  const left = JSON.stringify([...site.services]);
+  const { uid = "" } = site.cluster.metadata;
+  adopt(pair, site);
+  for (const [name, service] of JSON.parse(left.replaceAll(uid, site.cluster.metadata.uid ?? "")))
+    site.services.set(name, service);
+  site.slow.add("claimJob");
+  await promote(pair, "promote");
+  site.slow.clear();
+  await pair.settle();
+  assert.deepEqual([serving(pair), site.sets.size], [[b], 0]);
+});
+
+test("adopted volumes from before a switchover are closed, and the closed ones follow by themselves", async () => {
+  for (const isOlderCopy of [false, true]) {
+    const pair = await started();
+    const site = pair.site(a);
+    const { record, token } = site;
+    pair.sync(b, { keepClosed: true });
+    await pair.settle();
+    adopt(pair, site);
+    if (isOlderCopy) site.records.set(token, record);
+    await pair.settle();
+    assert.equal(site.record.phase, "Closed");
+    if (isOlderCopy) pair.consent(b, pair.advised(a, "follow"));
+    else pair.sync(b);
+    await pair.assertServedBy(b);
+  }
+});
+
+test("a restore that is cancelled after its claim costs the next switchover no bump", async () => {
+  const pair = await started();
+  restoreInPlace(pair.site(a));
+  await pair.until(() => pair.bucket.claimKeys.length === 2);
+  pair.site(a).isCancelled = true;
+  await pair.wait(1);
+  pair.sync(b);
+  await pair.assertServedBy(b);
+  assert.ok(pair.site(b).revision < 1e9);
+});
+
+test("the consent to take the turn back allows a recovery while the storage fails", async () => {
+  const pair = await started(3);
+  await promote(pair);
+  pair.delete(b);
+  await withoutQuorum(pair);
+  pair.bucket.isDown = true;
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.wait(60);
+  assert.ok(recover(pair, pair.site(a)));
+});
+
+test("a start by consent does not overtake a later promotion", async () => {
+  const pair = await started();
+  pair.site(a).isCutOff = true;
+  adopt(pair, pair.site(a));
+  await pair.settle();
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.wait(3600);
+  await promote(pair);
+  pair.site(a).isCutOff = false;
+  await pair.settle();
+  assert.deepEqual(
+    sides.map((side) => severityOf(pair, side, "TurnLost")),
+    ["Critical", undefined],
+  );
+});
+
+test("a forced side claims without its archiver", async () => {
+  const pair = await started();
+  Object.assign(pair.site(b), { isCutOff: true }).slow.add("archiver");
+  await promote(pair);
+  pair.site(b).isCutOff = false;
+  await pair.settle();
+  assert.equal(pair.site(b).cluster.status?.turn?.number, 2);
+});
+
+test("a side that an older release has reopened claims after the upgrade", async () => {
+  const pair = await started(1, false);
+  pair.site(b).slow.add("archiver");
+  pair.sync(b);
+  await pair.settle();
+  pair.delete(b);
+  pair.consent(a, consentFor("reopen", pair.site(a).cluster));
+  await pair.settle();
+  assert.equal(pair.site(a).cluster.status?.turn, undefined);
+  pair.site(a).knowsTurns = true;
+  await pair.settle();
+  assert.equal(pair.site(a).cluster.status?.turn?.number, 2);
+});

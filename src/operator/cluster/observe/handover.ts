@@ -34,12 +34,14 @@ export async function observeHandover(
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
 ): Promise<ObservedHandover> {
-  const { handover, demotion } = cluster.status ?? {};
+  const { handover, demotion, seed, clusterID } = cluster.status ?? {};
   const all = await listSchedules(cluster, c);
   const schedules = all.filter(({ spec }) => spec.continuous);
   const plainSchedules = all.filter(({ spec }) => !spec.continuous);
   const job = handover && (await observeJob(cluster, c));
-  const isNeeded = isHandingOver(cluster) || present.members.some((m) => m.probe?.closed);
+  const isAdopting = cluster.spec.pair !== undefined && (seed ?? clusterID) === undefined;
+  const isNeeded =
+    isAdopting || isHandingOver(cluster) || present.members.some((m) => m.probe?.closed);
   // The record is read last, so it has every change of a Job that has ended or is gone.
   const record = isNeeded ? await readRecord(present, endpoints, c) : undefined;
   return {

@@ -12,7 +12,7 @@ export interface ClaimOrder {
   readonly bump: number;
   readonly after: number | undefined;
   readonly isAdopted?: boolean;
-  readonly isForced?: boolean;
+  readonly forcedAt?: string | undefined;
 }
 
 export const claimJobName = ({ metadata }: EtcdCluster): string => `claim-${metadata.uid}`;
@@ -24,12 +24,18 @@ export function buildClaimJob(
   reader: StorageReader,
   defaultImage: string,
 ): Job {
-  const { id, token, after, revision, bump } = order;
+  const { id, token, after, forcedAt, revision, bump } = order;
   const command = [
     "claim",
-    ...flagsOf({ cluster: sideOf(cluster), otherSide: otherSideOf(cluster), id, token, after }),
+    ...flagsOf({
+      cluster: sideOf(cluster),
+      otherSide: otherSideOf(cluster),
+      id,
+      token,
+      after,
+      forcedAt,
+    }),
     ...(order.isAdopted ? ["--adopted"] : []),
-    ...(order.isForced ? ["--force"] : []),
   ];
   const build = (more: readonly string[]): Job =>
     buildLookUpJob(cluster, cluster, { ...reader, command: [...command, ...more] }, defaultImage);

@@ -21,7 +21,8 @@ import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, hadQuorum, hasQuorum, isHealthy, msSince, stepPlan } from "../facts.ts";
 import { volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
-import { turnLost } from "../turns/lost.ts";
+import { mayOvertake } from "../turns/claims.ts";
+import { rivalTurn, turnLost } from "../turns/lost.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplateAdvice } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
@@ -107,7 +108,8 @@ export const firmObstacle = (f: Facts): Advice | string | undefined =>
 
 function takenTurn(f: Facts): Advice | string | undefined {
   if (f.status.demotion !== undefined) return "this cluster is becoming a standby";
-  const lost = turnLost(f);
+  // With the consent, a recovery need not wait for the storage. Its own claim still may.
+  const lost = mayOvertake(f, rivalTurn(f)) ? undefined : turnLost(f);
   return lost && advise`this side has lost the pair's turn. First ${lost}`;
 }
 

@@ -50,9 +50,11 @@ function enter(f: Facts, next: Omit<ClusterHandover, "since">, why: string): Pla
 }
 
 /** The Job has claimed a turn, unless a consent let it go on without. A later claim with the same ID tells. */
-function reopenedTurn({ cluster, intent, status: { handover: h } }: Facts): LatchSet {
+function reopenedTurn({ cluster, context, intent, status: { handover: h } }: Facts): LatchSet {
   if (intent.kind !== "Pair" || h?.phase !== "Reopening") return {};
-  return { turn: { claim: reopeningClaimId(cluster, h), ...(!h.ifVoided && { forced: true }) } };
+  return {
+    turn: { claim: reopeningClaimId(cluster, h), ...(!h.ifVoided && { forcedAt: context.now }) },
+  };
 }
 
 /** It only takes steps, so that repairs go on while a handover waits. report.ts says what it waits for. */

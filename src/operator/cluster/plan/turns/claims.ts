@@ -1,10 +1,11 @@
 /** Finds the claim that a side of a pair has to make, and its Job. See src/operator/cluster/DESIGN.md#claims. */
 
-import type { NewestTurn } from "../../../../backup/index.ts";
+import { type NewestTurn, neededRelease } from "../../../../backup/index.ts";
 import {
   type ClusterTurn,
   type EtcdBackupSchedule,
   hasFormed,
+  hasReopenedSince,
   isClosed,
   type Job,
   lostTurn,
@@ -28,6 +29,8 @@ import type { Plan } from "../types.ts";
 
 /** An archiver's report may be older than the side's claim, but not by this much. */
 const reportLagMsMax = 300_000;
+/** A failed late claim is replaced after this time, if the archiver reads the storage. */
+const retryMs = 60_000;
 
 /** A set of members that no client may reach before its claim. */
 export interface NewMembers extends ClaimOrder {
@@ -48,7 +51,9 @@ export function newMembers(f: Facts): NewMembers | undefined {
   const next = transition && isBeforeSwitch(f, transition) ? transition : undefined;
   const isAdopted = next === undefined && status.seed === undefined;
   if (next === undefined && status.clusterID !== undefined) return undefined;
-  if (isAdopted && selectsMembers(f.cluster, f.observed.clientService)) return undefined;
+  const areRunning = f.members.some((m) => m.statefulSet !== undefined);
+  if (isAdopted && areRunning && selectsMembers(f.cluster, f.observed.clientService))
+    return undefined;
   const members = next ? f.observed.next?.members : f.members;
   const seed = members?.find(({ name }) => name === (next ?? status).seed);
   if (!isAdopted && seed?.volume?.joinOrder === undefined) return undefined;
@@ -69,28 +74,49 @@ export function newMembers(f: Facts): NewMembers | undefined {
   };
 }
 
-/** The claim of members that serve already. The archiver's report shows that the image, the definitions and the storage allow one. */
+/** Whether the user has consented that the present members overtake this turn. */
+export function mayOvertake(
+  { intent, cluster, status }: Facts,
+  rival: NewestTurn | undefined,
+): boolean {
+  const force = intent.kind === "Pair" ? intent.force : undefined;
+  return (
+    rival !== undefined &&
+    force?.turn === rival.number &&
+    force.claim === claimId(cluster, status.clusterToken)
+  );
+}
+
+/** The claim of members that serve already. */
 export function lateClaim(f: Facts): ClaimOrder | undefined {
   const schedule = turnSchedule(f);
-  const newest = schedule?.status?.archive?.turn;
   const { intent: pair, cluster } = f;
-  const { clusterID, clusterToken: token = "", turn: own } = f.status;
-  if (pair.kind !== "Pair" || !schedule || !newest || clusterID === undefined) return undefined;
+  const { clusterID, clusterToken: token = "", turn: own, transition } = f.status;
+  if (pair.kind !== "Pair" || schedule === undefined || clusterID === undefined) return undefined;
   if (isClosed(cluster) || newMembers(f) !== undefined) return undefined;
   const id = claimId(cluster, token);
   const order = { id, token, revision: f.leader?.probe?.revision, bump: 0, after: undefined };
-  if (lostTurn(cluster, schedule) !== undefined) {
-    const isConsented = pair.force?.claim === id && pair.force.turn === newest.number;
-    return isConsented ? { ...order, after: newest.number } : undefined;
-  }
   // If the spec has named the other side since the consent, that side's turn may be the later one.
   if (own && own.number === undefined)
-    return { ...order, id: own.claim, isForced: own.forced === true && !pair.defers };
-  if (own?.scope !== turnScope(cluster, schedule))
-    return newest.number === 0 || newest.side === pair.side ? order : undefined;
-  const isMissing =
-    newest.number < (own.number ?? 0) && msSince(f, own.confirmedAt) > reportLagMsMax;
-  return isMissing ? { ...order, id: own.claim } : undefined;
+    return { ...order, id: own.claim, forcedAt: pair.defers ? undefined : own.forcedAt };
+  // The archiver's report shows that the image, the definitions and the storage allow a claim.
+  const newest = schedule.status?.archive?.turn;
+  if (newest === undefined) return undefined;
+  const overtaking = { ...order, after: newest.number };
+  if (lostTurn(cluster, schedule) !== undefined)
+    return mayOvertake(f, newest) ? overtaking : undefined;
+  if (own?.scope !== turnScope(cluster, schedule)) {
+    if (newest.number === 0 || newest.side === pair.side) return order;
+    // An older release has left no trace of its reopening.
+    const revision = newest.sharedRevision ?? Number.POSITIVE_INFINITY;
+    return hasReopenedSince(cluster, { revision }) ? overtaking : undefined;
+  }
+  const { number = 0, confirmedAt } = own;
+  const isMissing = newest.number < number && msSince(f, confirmedAt) > reportLagMsMax;
+  // A restore has claimed and then failed. The standby would take its members for the newer ones.
+  const isOutdated =
+    newest.number > number && newest.side === pair.side && transition?.phase === "Failed";
+  return isMissing || isOutdated ? { ...order, id: own.claim } : undefined;
 }
 
 function wantedJob(f: Facts, order: ClaimOrder | undefined): Job | undefined {
@@ -160,12 +186,19 @@ export function heldTurn(f: Facts, claim: string, number: number): ClusterTurn {
 export function claimLate(f: Facts): Plan | undefined {
   const order = lateClaim(f);
   if (order === undefined) return undefined;
-  const { claimed, rival, message = "" } = jobOfClaim(f, order)?.report ?? {};
-  if ((claimed ?? rival) === undefined) return runClaimJob(f, order);
+  const job = jobOfClaim(f, order);
+  if (job?.report === undefined) return runClaimJob(f, order);
+  const { claimed, rival, message } = job.report;
+  if ((claimed ?? rival ?? neededRelease(job.report, "turns")) === undefined) {
+    // The kubelet's back-off grows to five minutes, in which the other side would not learn of this turn.
+    const isBack = turnSchedule(f)?.status?.archive?.turn !== undefined && job.idleMs > retryMs;
+    return isBack ? deleteJob(job) : runClaimJob(f, order);
+  }
   const turn = claimed && heldTurn(f, order.id, claimed.number);
   const own = f.status.turn;
   const isKnown =
     own?.claim === turn?.claim && own?.number === turn?.number && own?.scope === turn?.scope;
-  if (isKnown && (rival || msSince(f, own?.confirmedAt) <= reportLagMsMax)) return undefined;
+  if (isKnown && (rival || !claimed || msSince(f, own?.confirmedAt) <= reportLagMsMax))
+    return undefined;
   return stepPlan({ kind: "latch", set: { turn } }, "ClaimingTurn", message);
 }

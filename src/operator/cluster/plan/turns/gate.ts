@@ -16,6 +16,7 @@ import {
   refusingTurn,
   runClaimJob,
 } from "./claims.ts";
+import { closeFor } from "./lost.ts";
 
 const reason = "ClaimingTurn";
 
@@ -62,7 +63,7 @@ function admission(f: Facts, members: NewMembers): Admission | undefined {
   const isForced = pair.promote === "Force" && (!seeded?.claimed || obstacle(f, members));
   if (!isConsented && !isForced) return undefined;
   const revision = (report?.claimed ?? seeded?.claimed)?.revision ?? unclaimedRevision(members);
-  return { turn: { claim: forcedClaimId(id), forced: true }, revision };
+  return { turn: { claim: forcedClaimId(id), forcedAt: f.context.now }, revision };
 }
 
 /** Both the standby's clock and the operator's must say so. If one is wrong, that costs a Job. */
@@ -73,7 +74,7 @@ const isFresh = (f: Facts, { transition }: NewMembers, { time }: ClaimedTurn): b
 
 /** Closed members take no write. They claim when they reopen. */
 function areClosed(f: Facts, { isAdopted, seed, transition }: NewMembers): boolean {
-  if (isAdopted) return f.observed.handover?.record?.phase === "Closed";
+  if (isAdopted) return f.members.some((m) => m.probe?.closed);
   return transition?.kind === "Recovery" && (staysClosed(f) || seed?.probe?.closed === true);
 }
 
@@ -134,8 +135,11 @@ export function holdAdoption(f: Facts): Plan | undefined {
   const members = newMembers(f);
   if (!members?.isAdopted || admission(f, members) !== undefined) return undefined;
   const rival = refusingTurn(f);
-  // These members have closed for a handover. They start, and the side becomes the standby by itself.
-  if (rival?.handover !== undefined) return undefined;
+  // These members have closed for a handover, unless the volumes are an older copy. They start, so
+  // that the side becomes the standby by itself.
+  if (rival?.handover !== undefined) return closeFor(f, rival);
+  // With the consent to overtake, they first show that they are open. Closed ones must not end the other side's turn.
+  if (rival === undefined && members.after !== undefined) return undefined;
   if (rival !== undefined) return stopAll(f, reason, false) ?? awaitClaim(f, members);
   const haveStarted = f.members.some((m) => m.statefulSet !== undefined);
   return haveStarted ? runClaimJob(f, members) : awaitClaim(f, members);

@@ -12,7 +12,7 @@ import {
 import { claimId } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
-import { lateClaim, newMembers, refusingTurn, startsOver, turnSchedule } from "./claims.ts";
+import { mayOvertake, newMembers, refusingTurn, startsOver, turnSchedule } from "./claims.ts";
 
 /** As the Job of a claim or the archiver reports it. */
 export function rivalTurn(f: Facts): NewestTurn | undefined {
@@ -52,13 +52,18 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
 export function fence(f: Facts): Plan | undefined {
   const schedule = turnSchedule(f);
   const rival = schedule && lostTurn(f.cluster, schedule);
-  const { record } = f.observed.handover ?? {};
   if (f.intent.kind !== "Pair" || !f.intent.defers || f.status.turn === undefined) return undefined;
-  if (!rival?.claimed || !rival.storing || lateClaim(f) !== undefined) return undefined;
+  if (!rival?.claimed || !rival.storing || mayOvertake(f, rival)) return undefined;
+  return closeFor(f, rival);
+}
+
+/** Closes the members for no standby, so that only a consent reopens them. */
+export function closeFor(f: Facts, rival: NewestTurn): Plan | undefined {
+  const { record } = f.observed.handover ?? {};
   if (record === undefined || record.phase === "Closed" || f.status.demotion) return undefined;
   // The members refuse to close while one is missing, and the refused step would block its repair.
   if (f.members.some((m) => m.peer !== undefined && m.probe === undefined)) return undefined;
-  const id = `lost-${f.status.clusterID}-${record.index}`;
-  const message = `closing the cluster: ${rival.side} serves in turn ${rival.number}`;
+  const id = `lost-${f.observed.live?.clusterId}-${record.index}`;
+  const message = `closing the cluster: ${rival.side} has turn ${rival.number}`;
   return stepPlan({ kind: "close", id, after: record.index }, "Closed", message);
 }
