@@ -11,7 +11,10 @@ import {
   type Observed,
   promotionWarning as warningFor,
 } from "../../src/operator/cluster/observe/index.ts";
-import { observeStandby } from "../../src/operator/cluster/observe/recovery/standby.ts";
+import {
+  observeStandby,
+  reportFacts,
+} from "../../src/operator/cluster/observe/recovery/standby.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import {
@@ -50,7 +53,7 @@ class StandbyWorld extends World {
     const { report, promote, loginVersion, reportedAt = this.now } = this;
     const job = [...this.jobs.values()].find(({ done }) => !done);
     const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
-    const standby = job && { pod, ...(report && { report, reportedAt }) };
+    const standby = job && { pod, ...(report && { ...reportFacts(report), reportedAt }) };
     const promotionWarning = warningFor(this.cluster, this.schedules);
     return { ...super.observe(), loginVersion, promotionWarning, ...(standby && { standby }) };
   }

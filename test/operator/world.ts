@@ -40,7 +40,11 @@ import type {
   RestoreRequest,
 } from "../../src/operator/cluster/observe/types.ts";
 import { resizeTargets } from "../../src/operator/cluster/observe/workloads/memory.ts";
-import { peerTlsOf } from "../../src/operator/cluster/observe/workloads/reduce.ts";
+import {
+  exitFacts,
+  peerTlsOf,
+  stuckFacts,
+} from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Step } from "../../src/operator/cluster/plan/index.ts";
 import type { MemberQuota } from "../../src/operator/etcd/index.ts";
 import { refusalsInTexts } from "../../src/operator/etcd/member-status.ts";
@@ -474,6 +478,8 @@ export class World {
     } = pod ?? { uid: "", digest: "", restarts: 0, young: false };
     const observedPod: ObservedPod | undefined = pod && {
       ...podFacts,
+      ...stuckFacts(pod.stuck),
+      ...exitFacts(pod.exit),
       deleting: pod.deleting,
       ready: pod.running && !pod.stuck && quorum && peer?.learner === false && !this.corrupt,
       ...(this.gated.has(name) && pod.running ? { ready: false, gated: true } : {}),

@@ -106,7 +106,7 @@ export async function awaitJob<T>(job: Job, wait: JobWait<T>, c: CommandContext)
     if (result !== undefined) return result;
     const { stuck, state } = seen;
     // An autoscaler may add a node.
-    if (state !== "running" || (stuck !== undefined && !stuck.startsWith("Unschedulable"))) {
+    if (state !== "running" || (stuck !== undefined && !seen.unschedulable)) {
       throw new Refusal(`Job ${name} ${wait.failure(stuck)}`);
     }
     if (stuck !== undefined && stuck !== told) c.stderr(`waiting for Job ${name}: ${stuck}\n`);

@@ -2,6 +2,7 @@
 
 import { quantityBytes, quotaInArgs } from "../../../src/operator/cluster/objects/index.ts";
 import type { Observed, ResizeAnswer } from "../../../src/operator/cluster/observe/types.ts";
+import { refusedPod } from "../../../src/operator/cluster/observe/workloads/events.ts";
 import { resizeTargets } from "../../../src/operator/cluster/observe/workloads/memory.ts";
 import { needsRoom } from "../../../src/operator/cluster/observe/workloads/room.ts";
 import type { V1PodSpec } from "../../../src/operator/types/index.ts";
@@ -114,7 +115,7 @@ export class Platform extends World {
       room: needsRoom(observed)
         ? roomOf(this.mayReadPolicy ? this.policy : {}, this.used)
         : undefined,
-      podTrouble: member === undefined ? undefined : { reason: "PodRefused", message },
+      podTrouble: member === undefined ? undefined : refusedPod(message),
     };
   }
 

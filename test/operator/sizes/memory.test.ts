@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildSeedJob, type SeedSource } from "../../../src/operator/cluster/objects/index.ts";
+import { refusedPod } from "../../../src/operator/cluster/observe/workloads/events.ts";
 import type { EtcdCluster } from "../../../src/operator/types/index.ts";
 import { requestNamed } from "../restores.ts";
 import { after, changes, formed, told } from "../retire/rig.ts";
@@ -98,11 +99,14 @@ test("a ResourceQuota that refuses a pod for its memory lowers the request", () 
   world.pods.delete([...world.pods.keys()][2] ?? "");
   const observe = world.observe.bind(world);
   const refuse = (message: string): string => {
-    world.observe = () => ({ ...observe(), podTrouble: { reason: "PodRefused", message } });
+    world.observe = () => ({ ...observe(), podTrouble: refusedPod(message) });
     after(world, 60);
     return templates(world);
   };
   assert.equal(refuse("exceeded quota: q, requested: pods=1"), "1024Mi,1024Mi,1024Mi");
+  const named =
+    'create Pod memory-x-0 in StatefulSet memory-x failed error: pods "memory-x-0" is forbidden: no';
+  assert.equal(refuse(named), "1024Mi,1024Mi,1024Mi");
   assert.equal(refuse("exceeded quota: q, requested: requests.memory=1Gi"), "1024Mi,1024Mi,256Mi");
 });
 

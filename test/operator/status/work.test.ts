@@ -62,7 +62,7 @@ test("a restore does not hide that its new volume cannot grow", (t) => {
 test("an unschedulable seed Job names the fields to change, also under a pause", (t) => {
   const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
   const observe = world.observe.bind(world);
-  const stuck = { state: "running", stuck: "Unschedulable: no node" };
+  const stuck = { state: "running", stuck: "Unschedulable: no node", unschedulable: true };
   t.mock.method(world, "observe", () => ({
     ...observe(),
     members: observe().members.map((m) => ({ ...m, job: m.job && { ...m.job, ...stuck } })),

@@ -137,6 +137,8 @@ export interface ObservedPod {
   readonly digest: string;
   /** Why its container does not run, e.g. "CrashLoopBackOff"; absent while it runs or starts. */
   readonly stuck?: string;
+  /** It is stuck because the scheduler finds no node for it. */
+  readonly unschedulable?: true;
   /** Created or deleted less than a minute ago, so not being ready is expected. */
   readonly young: boolean;
   /** Absent unless its request follows the data. */
@@ -149,6 +151,8 @@ export interface ObservedPod {
    * The container's last exit, and whether it runs again. The codes are in src/server/errors.ts.
    */
   readonly exit?: { readonly code: number; readonly message: string; readonly running: boolean };
+  /** That exit was for lack of space on its volume. */
+  readonly outOfSpace?: true;
   /** Time of the container's last exit (RFC 3339), if that was an OOM kill. */
   readonly oomKilledAt?: string;
   /** Its node does not answer: since when (RFC 3339), and for how long at this observation. */
@@ -163,6 +167,8 @@ export interface ObservedJob {
   readonly orphan?: boolean;
   readonly deleting: boolean;
   readonly stuck?: string;
+  /** It is stuck because the scheduler finds no node for its pod. */
+  readonly unschedulable?: true;
   /** How often its newest pod's container was started again. */
   readonly restarts?: number;
   /** Digest of what it fills the volume with; absent: an empty keyspace. */
@@ -371,6 +377,10 @@ export interface ObservedHandover {
 export interface PodTrouble {
   readonly reason: "PodRefused" | "MemberEvicted" | "VolumeUnbound";
   readonly message: string;
+  /** A ResourceQuota has refused the pod. */
+  readonly isOverQuota?: boolean;
+  /** The refusal names memory, and not only a quota's `limits.memory`, so a lower request may pass. */
+  readonly isForMemory?: boolean;
 }
 
 /** An EtcdUser that logs in by certificate. */

@@ -2,6 +2,7 @@
 
 import { advise, type Problem, repairRemedy } from "../../types/index.ts";
 import { restoreResourcesAdvice, seedJobName } from "../objects/index.ts";
+import type { ObservedJob } from "../observe/types.ts";
 import { type Facts, isRemoved } from "./facts.ts";
 import type { Diagnosis } from "./types.ts";
 
@@ -13,13 +14,11 @@ export function podTrouble({ observed: { podTrouble: found } }: Facts): Problem 
     "RunPod",
     "Change that policy, or satisfy it in spec.resources, spec.pod or spec.job",
   );
-  return { ...found, ...advise`${found.message}. ${admit}` };
+  return { reason: found.reason, ...advise`${found.message}. ${admit}` };
 }
 
 export function pendingPod(f: Facts): Diagnosis | undefined {
-  const members = f.members.filter(
-    (it) => it.pod?.stuck?.startsWith("Unschedulable") && !isRemoved(f, it),
-  );
+  const members = f.members.filter((it) => it.pod?.unschedulable && !isRemoved(f, it));
   const [m] = members;
   if (m === undefined) return undefined;
   // Without a member list, a voter would look like a member that has yet to be added.
@@ -32,8 +31,12 @@ export function pendingPod(f: Facts): Diagnosis | undefined {
   return { reason: "MemberPending", ...advice, members };
 }
 
-export function seedJobProblem(seed: string, stuck: string, isRestore: boolean): Problem {
-  const advice = stuck.startsWith("Unschedulable")
+export function seedJobProblem(
+  seed: string,
+  { stuck, unschedulable }: ObservedJob,
+  isRestore: boolean,
+): Problem {
+  const advice = unschedulable
     ? advise`: ${makeRoom}, or change spec.resources, spec.pod or spec.storage`
     : "";
   const ofRestore = isRestore ? `; ${restoreResourcesAdvice}` : "";
@@ -46,5 +49,5 @@ export function stuckSeedJob(f: Facts): Problem | undefined {
   const members = [...f.members, ...(f.observed.next?.members ?? [])];
   const m = members.find(({ job }) => job?.stuck !== undefined && job.report === undefined);
   if (m?.job?.stuck === undefined) return undefined;
-  return seedJobProblem(m.name, m.job.stuck, f.status.transition?.kind === "Restore");
+  return seedJobProblem(m.name, m.job, f.status.transition?.kind === "Restore");
 }

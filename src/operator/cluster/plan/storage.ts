@@ -115,10 +115,7 @@ export function growthRefusal(f: Facts): string | undefined {
 /** Names the members that exited because their volume is full, and says what to do. */
 export function fullVolumes(f: Facts): string | undefined {
   const full = f.members.filter(
-    ({ pod, probe }) =>
-      probe === undefined &&
-      pod?.ready === false &&
-      /ENOSPC|EDQUOT|no space left/i.test(pod.exit?.message ?? ""),
+    ({ pod, probe }) => probe === undefined && pod?.ready === false && pod.outOfSpace,
   );
   return full.length === 0 ? undefined : `the volume is full for ${names(full)}: ${advice(f)}`;
 }

@@ -17,6 +17,8 @@ export interface ObservedStandby {
   readonly pod?: { readonly name: string; readonly uid: string; readonly promote?: string };
   /** The last status in the log of its present run. */
   readonly report?: ClusterStandby;
+  /** That status shows that its image is too old for the takeover that was asked for. */
+  readonly cannotTakeOver?: true;
   /** When that status was logged. */
   readonly reportedAt?: string;
   /** What its data would take of a quota. Images before 0.12 do not log it. */
@@ -43,11 +45,19 @@ export async function observeStandby(
   const progress = progressIn(lines);
   return {
     pod: { name, uid, ...(promote && { promote }) },
-    ...(report && { report, reportedAt: String(last?.["ts"]).slice(0, 64) }),
+    ...(report && { ...reportFacts(report), reportedAt: String(last?.["ts"]).slice(0, 64) }),
     ...(typeof usedBytes === "number" && { usedBytes }),
     ...(progress && { progress }),
   };
 }
+
+/** Images before 0.5 quote the promotion file that they do not understand. */
+const unknownTakeOver = /holds "TakeOver .*Write IfSourceStopped or Force to promote\./;
+
+export const reportFacts = (report: ClusterStandby): ObservedStandby => ({
+  report,
+  ...(unknownTakeOver.test(report.problem ?? "") && { cannotTakeOver: true }),
+});
 
 const states = [
   "Loading",

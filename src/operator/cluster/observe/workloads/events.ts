@@ -58,7 +58,7 @@ export async function findPodTrouble(
   for (const owner of owners.filter(isLate)) {
     const refusal = await podRefusal(owner, pods, c);
     const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}${adviceFor(owner)}`;
-    if (refusal !== undefined) return { reason: "PodRefused", message };
+    if (refusal !== undefined) return { ...refusedPod(refusal), message };
   }
   const awaited = volumes.filter((volume) => pods.some((pod) => mayWaitFor(pod, volume)));
   const found = await Promise.all([
@@ -67,6 +67,16 @@ export async function findPodTrouble(
   ]);
   return found.find((trouble) => trouble !== undefined);
 }
+
+/** `message` is Kubernetes' own. It also has the names of objects, which may contain any word. */
+export const refusedPod = (message: string): PodTrouble => ({
+  reason: "PodRefused",
+  message,
+  isOverQuota: message.includes("exceeded quota"),
+  isForMemory: /(?<!limits\.)memory/.test(
+    message.replace(/(pods?|StatefulSet) "?[-a-z0-9]+"? (?=in |failed|is forbidden)/gi, ""),
+  ),
+});
 
 /** False if the scheduler finds no node for another reason. The pod's own condition then has the cause. */
 function mayWaitFor({ status }: Pod, { metadata }: Volume): boolean {

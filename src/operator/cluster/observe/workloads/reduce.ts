@@ -109,6 +109,20 @@ export function digestSet(s: StatefulSet, ownerUid: string): ObservedSet {
   };
 }
 
+/** `stuck` begins with Kubernetes' reason, if there is one. */
+export function stuckFacts(
+  stuck: string | undefined,
+): Pick<ObservedPod, "stuck" | "unschedulable"> {
+  if (!stuck) return {};
+  return stuck.startsWith("Unschedulable") ? { stuck, unschedulable: true } : { stuck };
+}
+
+/** A full volume has no exit code of its own, so the system's error has to show it. */
+export function exitFacts(exit: ObservedPod["exit"]): Pick<ObservedPod, "exit" | "outOfSpace"> {
+  if (exit === undefined) return {};
+  return /ENOSPC|EDQUOT|no space left/i.test(exit.message) ? { exit, outOfSpace: true } : { exit };
+}
+
 export function digestPod(pod: Pod, nowMs: number): ObservedPod {
   const stuck = stuckReason(pod, nowMs);
   const exit = exitOf(pod);
@@ -129,12 +143,12 @@ export function digestPod(pod: Pod, nowMs: number): ObservedPod {
     ...(pod.metadata.labels?.[labelServes] ? { serves: true } : {}),
     deleting: isDeleting(pod),
     digest: pod.metadata.annotations?.[annotationTemplate] ?? "",
-    ...(stuck ? { stuck } : {}),
+    ...stuckFacts(stuck),
     running: state?.running !== undefined,
     memory: podMemory(pod),
     young: nowMs - lastChangeMs(pod) < youngMs,
     restarts: ownContainer(pod)?.restartCount ?? 0,
-    ...(exit ? { exit } : {}),
+    ...exitFacts(exit),
     ...(end?.reason === "OOMKilled" ? { oomKilledAt: String(end.finishedAt) } : {}),
     ...(unreachable ? { unreachable } : {}),
   };
@@ -162,7 +176,7 @@ export function digestJob(
         : "running",
     controlled: isControlledBy(job, ownerUid),
     deleting: isDeleting(job),
-    ...(stuck && !hasCondition(job, "Complete") ? { stuck } : {}),
+    ...(hasCondition(job, "Complete") ? {} : stuckFacts(stuck)),
     ...(restarts ? { restarts } : {}),
     ...(source ? { source } : {}),
     ...(report ? { report } : {}),

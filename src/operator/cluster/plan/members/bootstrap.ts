@@ -459,7 +459,7 @@ function awaitJob(f: Facts, { seed, source, reason }: NewIncarnation, job: Obser
   const wait = waitPlan(reason, `waiting for Job ${name}`, 2_000);
   const { seedProgress, standby } = f.observed;
   if (job.stuck === undefined) return withProgress(wait, seedProgress ?? standby?.progress);
-  return { ...wait, problem: seedJobProblem(seed, job.stuck, source.kind === "restore") };
+  return { ...wait, problem: seedJobProblem(seed, job, source.kind === "restore") };
 }
 
 function remedy(f: Facts, report: JobReport, source: SeedSource, retry: string): string {

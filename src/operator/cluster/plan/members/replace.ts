@@ -94,7 +94,7 @@ function silentNode(f: Facts): Diagnosis | undefined {
  * cannot distinguish a drained node from a deleted one, so the user has to decide.
  */
 function unplaced(f: Facts): Problem | undefined {
-  const m = f.voters.find((v) => v.pod?.stuck?.startsWith("Unschedulable"));
+  const m = f.voters.find((v) => v.pod?.unschedulable);
   if (m?.volume === undefined || surplus(f).includes(m)) return undefined;
   if (failedTemplate(f)?.member === m.name) {
     // A replacement would get the same template and find no node either.

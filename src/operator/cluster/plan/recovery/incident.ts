@@ -183,7 +183,7 @@ function stateOf(m: ObservedMember): Pick<IncidentMember, "state" | "message"> {
   }
   // A pod is also stuck if only another container fails.
   if (pod.stuck !== undefined && !pod.running) {
-    const state = /unschedulable/i.test(pod.stuck) ? "Unreachable" : "Stopped";
+    const state = pod.unschedulable ? "Unreachable" : "Stopped";
     return { state, message: pod.stuck.slice(0, 300) };
   }
   return { state: "Unreachable", message: "its pod exists but does not answer" };

@@ -98,10 +98,7 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
     const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(f)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
     return { ...wait, problem: { reason: "StandbyFailing", message } };
   }
-  // Images before 0.5 quote the promotion file that they do not understand.
-  const message = /holds "TakeOver .*Write IfSourceStopped or Force to promote\./.test(
-    status.problem,
-  )
+  const message = f.observed.standby?.cannotTakeOver
     ? `set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
     : `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
   return { ...wait, problem: { reason: "StandbyFailing", message } };

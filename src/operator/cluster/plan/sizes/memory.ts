@@ -68,11 +68,15 @@ function resize(
 }
 
 /** The scheduler's lack of memory, or this refusal of admission. */
-function shortage(f: Facts, m: ObservedMember, refusal: RegExp): string | undefined {
+function shortage(
+  f: Facts,
+  m: ObservedMember,
+  refusal: "isForMemory" | "isOverQuota",
+): string | undefined {
   if (m.pod !== undefined) return m.pod.deleting ? undefined : m.pod.memory?.unplaced;
   const trouble = f.observed.podTrouble;
   if (!getsNoPod(f, m) || trouble?.reason !== "PodRefused") return undefined;
-  return refusal.test(trouble.message) ? trouble.message : undefined;
+  return trouble[refusal] ? trouble.message : undefined;
 }
 
 /** Takes back a raise that has not reached its template: the members have never all run with it. */
@@ -110,7 +114,7 @@ function startWithLess(f: Facts, m: ObservedMember, cause: string): Plan | undef
 export function lowerMemory(f: Facts): Plan | undefined {
   if (followingMemoryMiB(f.cluster) === undefined) return undefined;
   for (const m of [...started(f), ...(f.observed.next?.members ?? [])]) {
-    const cause = shortage(f, m, /(?<!limits\.)memory/);
+    const cause = shortage(f, m, "isForMemory");
     const plan = cause && (takeBack(f) ?? startWithLess(f, m, cause));
     if (plan) return plan;
   }
@@ -121,8 +125,7 @@ export function lowerMemory(f: Facts): Plan | undefined {
 export function yieldToVoter(f: Facts): Plan | undefined {
   const voter = lockedOutVoter(f);
   if (!voter?.volume) return undefined;
-  if (!voter.pod?.stuck?.startsWith("Unschedulable") && !shortage(f, voter, /exceeded quota/))
-    return undefined;
+  if (!voter.pod?.unschedulable && !shortage(f, voter, "isOverQuota")) return undefined;
   const { name, statefulSet } = started(f).find((m) => m !== voter) ?? {};
   if (name === undefined || statefulSet === undefined) return undefined;
   const step = deleteStep("StatefulSet", name, statefulSet.uid);
