@@ -57,5 +57,6 @@ test("describePlan() shows a hibernation as a rest, and a closed window as a wai
   const shown = (status: string, reason: string): string =>
     describePlan(clusterWith({}, { status, reason, message: "why" }), [], [], 0);
   assert.match(shown("False", "Hibernated"), /At rest +why/);
+  assert.match(shown("True", "WaitingForMembers"), /Waits +why/);
   assert.match(shown("True", "AwaitingWindow"), /Waits +why/);
 });

@@ -55,6 +55,7 @@ import {
   type PlanContext,
   plan,
   type Step,
+  stepFailure,
 } from "./plan/index.ts";
 
 const figuresMs = 60_000;
@@ -379,10 +380,7 @@ export class ClusterController implements KindController<EtcdCluster> {
       metrics.steps.inc({ kind: step.kind, result: "error" });
       if (isConflict(error)) throw error;
       const text = messageOf(error);
-      const failure: Problem = {
-        reason: "StepFailed",
-        message: `${decided.message}: ${text}`.slice(0, 1_000),
-      };
+      const failure = stepFailure(decided, text);
       await this.#writeStatus(now, planContext, decided, signal, undefined, failure);
       this.#options.events.record(written, {
         type: "Warning",

@@ -42,7 +42,7 @@ export function progressShare(progress: WorkProgress): number | undefined {
 
 /** Such as "upload: 120.0 MiB of 500.0 MiB, 24 %, about 40 s left". */
 export function progressText(progress: WorkProgress): string {
-  const { step, doneBytes, totalBytes = 0, remainingSeconds: seconds } = progress;
+  const { step, doneBytes, totalBytes = 0 } = progress;
   const share = progressShare(progress);
   if (share === undefined) return step;
   const figures =
@@ -50,9 +50,15 @@ export function progressText(progress: WorkProgress): string {
       ? `${progress.doneEntries} of ${progress.totalEntries} entries`
       : `${binarySize(doneBytes)} of ${binarySize(totalBytes)}`;
   const done = `${step}: ${figures}, ${Math.floor(100 * share + 1e-9)} %`;
-  if (seconds === undefined) return done;
+  return done + estimateText(progress);
+}
+
+/** The part of `progressText` that changes even while the work stands still. */
+export function estimateText(progress: WorkProgress | undefined): string {
+  const seconds = progress?.remainingSeconds;
+  if (seconds === undefined) return "";
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
-  return `${done}, about ${left} left`;
+  return `, about ${left} left`;
 }
 
 /** The form in which a message shows progress. The plugin takes it out again to draw a bar. */

@@ -127,8 +127,10 @@ function nextStep(cluster: EtcdCluster): NextStep {
   if (now === undefined || cluster.status?.observedGeneration !== cluster.metadata.generation) {
     return { state: "Unobserved" };
   }
+  // Most reasons cover both steps and waits, and no field tells them apart. This only chooses the label.
   const isWaiting =
-    /^waiting\b/.test(now.message) || hasReason(now, "AwaitingWindow", "AwaitingHandover");
+    hasReason(now, "AwaitingWindow", "AwaitingHandover", "WaitingForMembers") ||
+    /^waiting\b/.test(now.message);
   const busy = isWaiting ? "Waiting" : "Working";
   const idle = hasReason(now, "Stable", "Hibernated", "Standby", "Closed") ? "AtRest" : "Stopped";
   const step: NextStep = {

@@ -152,3 +152,13 @@ test("a StatefulSet rolls until its controller has no pod left to restart", () =
     assert.equal(isRolling(set as StatefulSet), expected, JSON.stringify(set));
   }
 });
+
+test("another refusal ends when the check of the peer ports begins", () => {
+  const w = new MixedWorld(3);
+  w.ask({ statefulSet: "ectd" });
+  run(w);
+  assert.equal(reconcile(w).plan.problem?.reason, "ImportRefused");
+  w.ask({ statefulSet: "etcd" });
+  const { step, problem } = reconcile(w).plan;
+  assert.deepEqual([step?.kind, problem], ["create", undefined]);
+});

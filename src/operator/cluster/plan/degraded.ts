@@ -14,13 +14,24 @@ export function withCause({ reason, message }: Problem, cause: FoundProblem | un
 }
 
 /** For a problem that is reported again. It lacks the cause, which each reconcile adds anew. */
-export const lastMessage = (f: Facts): string =>
-  conditionOf(f.cluster, "Degraded")?.message.split(afterCause).at(-1) ?? "";
+export function lastMessage(f: Facts): string {
+  const last = conditionOf(f.cluster, "Degraded");
+  const listed = f.status.problems?.find((it) => it.reason === last?.reason);
+  // An older operator or definition has stored no list.
+  return listed?.message ?? last?.message.split(afterCause).at(-1) ?? "";
+}
+
+/** Status identifies a step only by its message, so the failure begins with that. */
+export const stepFailure = (plan: Plan, error: string): Problem => ({
+  reason: "StepFailed",
+  message: `${plan.message}: ${error}`.slice(0, 1_000),
+});
 
 /** A step's failure stays in status while the same step is tried again. */
 export function lastFailure(f: Facts, plan: Plan): Problem | undefined {
   const last = conditionOf(f.cluster, "Degraded");
-  const isSame = last?.reason === "StepFailed" && last.message.startsWith(`${plan.message}: `);
+  const isSame =
+    last?.reason === "StepFailed" && last.message.startsWith(stepFailure(plan, "").message);
   if (!isSame || plan.step === undefined) return undefined;
   return { reason: "StepFailed", message: last.message };
 }

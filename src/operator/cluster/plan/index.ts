@@ -1,6 +1,7 @@
 /** Computes a cluster's next step and its status from an observation. Pure. */
 
 export { objectText } from "./apply.ts";
+export { stepFailure } from "./degraded.ts";
 export { isWell } from "./facts.ts";
 export { plan } from "./plan.ts";
 export { lookUp } from "./recovery/look-up.ts";

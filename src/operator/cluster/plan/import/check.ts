@@ -1,6 +1,6 @@
 /** Plans the phase Checking, which changes nothing in the old cluster. */
 
-import { droppedAdvice } from "../../../types/index.ts";
+import { conditionOf, droppedAdvice, hasReason } from "../../../types/index.ts";
 import {
   annotationTemplate,
   buildPeerCheck,
@@ -71,23 +71,30 @@ function checkPeers(f: Facts, clusterId: string): Plan | undefined {
     return again(f, removePeerCheck(f) ?? wait);
   }
   if (job.state === "complete") return undefined;
-  if (job.report?.outcome === "Failed") return refused(`${routeAdvice(f)}: ${job.report.message}`);
+  const failure = peerFailure(f);
+  if (failure !== undefined) return refused(failure);
   if (job.stuck === undefined) return again(f, wait);
   return refused(`check spec.image, which must be new enough, and Job ${job.name}: ${job.stuck}`);
 }
 
-function routeAdvice({ cluster }: Facts): string {
+function peerFailure({ cluster, observed }: Facts): string | undefined {
+  const report = observed.import?.peerCheck?.report;
+  if (report?.outcome !== "Failed") return undefined;
   const name = `${peerHostname(cluster).replace("member", "*")}.DOMAIN`;
   const trust = hasTls(cluster, "peer")
     ? `, with a certificate of the old peers' authority that names ${name}`
     : "";
-  return `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}`;
+  return `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}: ${report.message}`;
 }
 
 /** Degraded stays True while a failed Job is repeated, so that its alert can fire. */
 function again(f: Facts, plan: Plan): Plan {
-  const message = lastMessage(f);
-  if (!message.startsWith(routeAdvice(f))) return plan;
+  // Every other refusal stops the work, so only a repeated Job has both conditions.
+  const isRepeat =
+    hasReason(conditionOf(f.cluster, "Degraded"), "ImportRefused") &&
+    conditionOf(f.cluster, "Progressing")?.status === "True";
+  const message = peerFailure(f) ?? (isRepeat ? lastMessage(f) : undefined);
+  if (message === undefined) return plan;
   return { ...plan, problem: { reason: "ImportRefused", message } };
 }
 
