@@ -119,3 +119,16 @@ test("a lower quota only warns until a member gets it", () => {
   };
   assert.deepEqual([worstAfter(0), worstAfter(7200)], ["Warning", "Critical"]);
 });
+
+test("a pod whose claim was deleted is not told to wait for room", () => {
+  const world = formed();
+  for (const name of [...world.pods.keys()].slice(1)) {
+    world.volumes.delete(name);
+    world.pods.delete(name);
+  }
+  after(world, 120);
+  after(world, 120);
+  const pending = world.cluster.status?.problems?.find((it) => it.reason === "MemberPending");
+  assert.match(pending?.message ?? "", /volume is gone.*QuorumLost/);
+  assert.ok(listed(world).includes("QuorumLost"));
+});

@@ -2,7 +2,7 @@
 
 import { advise, type Problem, repairRemedy } from "../../types/index.ts";
 import { restoreResourcesAdvice, seedJobName } from "../objects/index.ts";
-import type { ObservedJob } from "../observe/types.ts";
+import type { ObservedJob, ObservedMember } from "../observe/types.ts";
 import { type Facts, isRemoved } from "./facts.ts";
 import type { Diagnosis } from "./types.ts";
 
@@ -17,10 +17,16 @@ export function podTrouble({ observed: { podTrouble: found } }: Facts): Problem 
   return { reason: found.reason, ...advise`${found.message}. ${admit}` };
 }
 
+const hasDisk = ({ volume }: ObservedMember): boolean => volume !== undefined && !volume.lost;
+
 export function pendingPod(f: Facts): Diagnosis | undefined {
   const members = f.members.filter((it) => it.pod?.unschedulable && !isRemoved(f, it));
-  const [m] = members;
+  const m = members.find(hasDisk) ?? members[0];
   if (m === undefined) return undefined;
+  if (!hasDisk(m)) {
+    const message = `${m.name} cannot start, because its volume is gone. The operator can replace it only while the others have a quorum. Without one, follow problem QuorumLost`;
+    return { reason: "MemberPending", message, members };
+  }
   // Without a member list, a voter would look like a member that has yet to be added.
   const isJoining = f.observed.live !== undefined && !f.voters.includes(m);
   const elsewhere =
