@@ -88,3 +88,7 @@ test("partBytesFor() holds twice the announced size in 10,000 parts, from 8 MiB 
   }
   assert.equal(partBytesFor(1e15), 5 * 2 ** 30);
 });
+
+test("s3Error() doubts the name of a missing bucket before it advises creating it", () => {
+  assert.match(mapped({ name: "NoSuchBucket", status: 404 }).message, /name.*Create .* only if/);
+});

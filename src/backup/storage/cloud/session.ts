@@ -71,7 +71,8 @@ export class CloudSession {
     const { advice } = this.service;
     const verdicts: Partial<Record<BackupError["code"], string>> = {
       ...advice,
-      BucketMissing: "Create the bucket or container, or correct its name and the endpoint.",
+      BucketMissing:
+        "Check the name and the endpoint. Create the bucket or container only if you expect no backups in it.",
       ObjectLocked: "It stays until its lock or hold ends.",
       ArtifactArchived: "Move it to an online tier first.",
       ArtifactMissing: "Check the bucket or container, and the endpoint.",

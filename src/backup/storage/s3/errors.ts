@@ -190,7 +190,10 @@ function classify(error: unknown): Verdict {
     );
   }
   if (name === "NoSuchBucket") {
-    return verdict("BucketMissing", "Create the bucket, or correct its name in the destination.");
+    return verdict(
+      "BucketMissing",
+      "Check the bucket's name and the endpoint. Create the bucket only if you expect no backups in it.",
+    );
   }
   if (wrongNames.has(name) || status === 301) {
     return verdict("InvalidConfig", "Correct the destination's region, bucket or endpoint.");
