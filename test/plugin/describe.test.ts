@@ -1,9 +1,10 @@
-// Tests what `kubectl quoin status` says about backups.
+// Tests what `kubectl quoin status` says about backups and incidents.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdBackup, EtcdBackupSchedule } from "../../src/operator/types/index.ts";
 import { describeCluster } from "../../src/plugin/status/describe.ts";
+import { after, formed } from "../operator/retire/rig.ts";
 import { World } from "../operator/world.ts";
 
 const verifiedAt = (name: string, completionTime: string) =>
@@ -88,4 +89,21 @@ test("an archive without a base of this cluster does not count as restorable", (
     describeCluster({ cluster, schedules, backups: [], restores: [] }, 0),
     /Restorable +nothing yet\n +Also stored +then to later.*another cluster\n +Proven +nothing yet/,
   );
+});
+
+test("an incident's message is shown once, also beside a cause", (t) => {
+  const world = formed();
+  for (const name of [...world.pods.keys()].slice(1)) {
+    world.volumes.delete(name);
+    world.pods.delete(name);
+  }
+  after(world, 600);
+  const observe = world.observe.bind(world);
+  for (const podTrouble of [undefined, { reason: "MemberEvicted", message: "evicted" }]) {
+    t.mock.method(world, "observe", () => ({ ...observe(), podTrouble }));
+    after(world, 600);
+    const { cluster, nowMs } = world;
+    const text = describeCluster({ cluster, schedules: [], backups: [], restores: [] }, nowMs);
+    assert.equal(text.split(cluster.status!.incident!.message).length, 2, text);
+  }
 });

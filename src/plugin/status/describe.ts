@@ -118,14 +118,16 @@ function quota(status: EtcdCluster["status"]): string {
   return `  ${"Quota".padEnd(12)} ${size(usedBytes)} of ${size(limitBytes)} used (${usedPercent} %)\n`;
 }
 
-/** Leaves out a message that follows in the list of problems. */
+/** Leaves out a message that follows in the list of problems. A cause in front of it is listed too. */
 function conditions(of: EtcdCluster["status"], nowMs: number): string {
   const { conditions: all = [], problems = [] } = of ?? {};
   // These two repeat what Ready says.
   const shown = all.filter(({ type }) => type !== "Reconciling" && type !== "Stalled");
   const lines = shown.map(({ type, status, reason, message, lastTransitionTime }) => {
     const since = `${status} ${reason}, for ${age(lastTransitionTime, nowMs)}`;
-    const isListed = problems.some((it) => it.message === message);
+    const isListed = problems.some(
+      (it) => it.message === message || (it.reason === reason && message.endsWith(it.message)),
+    );
     return `  ${type.padEnd(12)} ${since}${message === "" || isListed ? "" : `: ${message}`}\n`;
   });
   return lines.join("");
@@ -187,7 +189,9 @@ function incident({ metadata, spec, status }: EtcdCluster, nowMs: number): strin
   const now = status?.incident;
   if (now === undefined) return "";
   const consent = consentOf(metadata.namespace ?? "", metadata.name, now, spec.quorumRecovery);
-  return describeIncident(now, nowMs) + consent;
+  const above = [...(status?.conditions ?? []), ...(status?.problems ?? [])];
+  const isTold = above.some((it) => it.message.includes(now.message));
+  return describeIncident(isTold ? { ...now, message: "see above" } : now, nowMs) + consent;
 }
 
 export function describeIncident(now: Incident, nowMs: number): string {
