@@ -122,6 +122,8 @@ export interface SaveOptions extends KeepingOptions, SourceCluster {
   readonly scratchDir: string;
   /** The archiver takes this backup as a base. */
   readonly extra?: true;
+  /** The archived log is not proven, even with `verify: "Restore"`. */
+  readonly skipsProof?: true;
 }
 
 export interface ArchiveOptions extends Omit<SaveOptions, "kind" | "extra"> {

@@ -202,3 +202,13 @@ test("planBackup() gives Ready, Reconciling or Stalled, also to backups that an 
   assert.deepEqual(state({ backup: backup({}, { phase: "Succeeded" }) }), ["Ready"]);
   assert.deepEqual(state({ backup: backup({}, { phase: "Failed" }) }), ["Stalled"]);
 });
+
+test("only the Job of a cluster that is being deleted skips the proof of the log", () => {
+  const live = cluster();
+  const deleted = { ...live, metadata: { ...live.metadata, deletionTimestamp: ago(1) } };
+  assert.doesNotMatch(JSON.stringify(plan().step), /BACKUP_SKIP_PROOF/);
+  assert.match(
+    JSON.stringify(plan({ cluster: deleted }).step),
+    /BACKUP_SKIP_PROOF","value":"true"/,
+  );
+});

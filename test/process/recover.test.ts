@@ -12,7 +12,7 @@ import { until } from "../../rigs/until.ts";
 import { readArchive } from "../../src/backup/archive/index.ts";
 import { timeLineOf } from "../../src/backup/choice/time-line.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "./archiver-rig.ts";
-import { runJob } from "./backup-rig.ts";
+import { runJob, startJobOf } from "./backup-rig.ts";
 import { type ClusterState, newSeed, save, stateOf, step, withV2, work } from "./recover-rig.ts";
 
 function damage(path: string): void {
@@ -271,4 +271,17 @@ test("members that are restored by hand get one bump, also a late one, and repea
   await stack.use(new Archiver(flags)).complete();
   revisions.push(await restore(late));
   assert.deepEqual(revisions, Array(3).fill(1_000_000_013));
+});
+
+test("a final backup is verified, and does not wait for an archiver that is gone", async () => {
+  await using cluster = await startCluster(1);
+  await using archiver = new Archiver(cluster.flags);
+  await archiver.complete();
+  await archiver.stop("SIGTERM");
+  await cluster.client.kv.put("late", "1");
+  const flags = [...cluster.flags, "--cluster=ns/c", "--lineage=l", "--verify=Restore"];
+  const env = { BACKUP_SKIP_PROOF: "true" };
+  const { report, log } = await startJobOf(undefined, env, "save", ...flags).ended;
+  assert.equal(report?.manifest?.verified?.kind, "Restore", log);
+  assert.equal(report.seconds?.["prove-log"], undefined, JSON.stringify(report.seconds));
 });

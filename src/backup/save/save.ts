@@ -42,7 +42,7 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
     o.verify === "None" ? undefined : { kind: o.verify, machine, scratchDir: o.scratchDir };
   const manifest = await steps.run("verify", () => publish(stored, job, trial));
   // Before retention, which may delete the base that the proof begins with.
-  const isProven = o.verify === "Restore" && manifest.archive !== undefined;
+  const isProven = o.verify === "Restore" && manifest.archive !== undefined && !o.skipsProof;
   const proof = isProven ? ` ${await proveLog(o, manifest, job, machine)}` : "";
   if (problem === undefined) await retention(o, job, { present: manifest.key });
   const outlook = await outlookAfter(o, manifest, job);

@@ -58,6 +58,7 @@ interface SaveOrder {
   };
   /** Keys in the schedule's storages that running restores use. */
   readonly chosen?: readonly string[];
+  readonly skipsProof?: boolean;
   readonly defaultImage: string;
 }
 
@@ -81,7 +82,15 @@ export function notReady(cluster: EtcdCluster): string | undefined {
 export function saveJobSpec(order: SaveOrder): V1JobSpec {
   const own = [`--backup=${order.cluster.metadata.namespace}/$(BACKUP_NAME)`];
   const { flags, access } = saveCommand(order, own);
-  return jobSpec(order, ["backup", "save", ...flags], access, componentSave, order.schedule?.name);
+  // A variable, because older images refuse an unknown flag.
+  const env = order.skipsProof ? [{ name: "BACKUP_SKIP_PROOF", value: "true" }] : [];
+  return jobSpec(
+    order,
+    ["backup", "save", ...flags],
+    joined(access, { env }),
+    componentSave,
+    order.schedule?.name,
+  );
 }
 
 /** What `save` and `archive` need to reach the members and the storage. */
@@ -218,6 +227,8 @@ export function buildSaveJob(backup: EtcdBackup, cluster: EtcdCluster, defaultIm
       cluster,
       options: backup.spec,
       ...(schedule ? { schedule: { name: schedule.name } } : {}),
+      // The archiver may be gone, and the members take writes that no backup has until this Job ends.
+      skipsProof: cluster.metadata.deletionTimestamp !== undefined,
       defaultImage,
     }),
   };
