@@ -26,6 +26,7 @@ import {
   type Pod,
 } from "../../src/operator/types/index.ts";
 import { schedule } from "./backup-records.ts";
+import { manifest, Pair } from "./pair/pair.ts";
 import { run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -271,6 +272,7 @@ test("the status comes from the running pod's last line, without what the defini
   assert.deepEqual(await observeStandby(pods, { api, signal: new AbortController().signal }), {
     pod: { name: "new", uid: "u" },
     report: { ...kept, problem: "Use source.history: h2." },
+    offersHistory: true,
     reportedAt: "then",
   });
 });
@@ -294,4 +296,20 @@ test("a standby does not start the members of an earlier cluster whose volumes i
   const { sets, cluster } = over(following);
   assert.deepEqual([sets.size, conditionOf(cluster, "Degraded")?.reason], [0, "VolumesFound"]);
   assert.equal(over(promoted("Force")).sets.size, 3);
+});
+
+test("a side of a pair is told how it can use source.history", async (t) => {
+  const pair = new Pair();
+  pair.apply("ns/a", manifest("ns/a"));
+  pair.apply("ns/b", manifest("ns/a"));
+  await pair.settle();
+  const site = pair.site("ns/b");
+  const observe = site.observe.bind(site);
+  const told = reportFacts({ state: "Following", problem: "Set source.history: h2." });
+  t.mock.method(site, "observe", () => ({
+    ...observe(),
+    standby: { ...observe().standby, ...told },
+  }));
+  await pair.operate(site);
+  assert.match(site.says("Degraded"), /StandbyFailing.*h2.*replace spec\.pair.*ns\/a/);
 });

@@ -106,8 +106,9 @@ async function standby(sides: SwitchSides): Promise<CheckResult> {
   checkRoom(sides);
   const archived = schedule.status?.archive?.history;
   if (history !== archived) {
+    const orChoose = spec.pair ? "" : ", or set its source.history";
     throw new Refusal(
-      `wait until ${to.title} follows history ${archived}, or set its source.history: it follows ${history}`,
+      `wait until ${to.title} follows history ${archived}${orChoose}: it follows ${history}`,
     );
   }
   return { passed: `${to.title} follows schedule ${schedule.metadata.name} of ${from.title}` };

@@ -19,6 +19,8 @@ export interface ObservedStandby {
   readonly report?: ClusterStandby;
   /** That status shows that its image is too old for the takeover that was asked for. */
   readonly cannotTakeOver?: true;
+  /** Its problem offers the field source.history. */
+  readonly offersHistory?: true;
   /** When that status was logged. */
   readonly reportedAt?: string;
   /** What its data would take of a quota. Images before 0.12 do not log it. */
@@ -57,6 +59,7 @@ const unknownTakeOver = /holds "TakeOver .*Write IfSourceStopped or Force to pro
 export const reportFacts = (report: ClusterStandby): ObservedStandby => ({
   report,
   ...(unknownTakeOver.test(report.problem ?? "") && { cannotTakeOver: true }),
+  ...(report.problem?.includes("source.history") && { offersHistory: true }),
 });
 
 const states = [

@@ -98,9 +98,13 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
     const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(f)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
     return { ...wait, problem: { reason: "StandbyFailing", message } };
   }
+  const inPair =
+    f.intent.kind === "Pair" && f.observed.standby?.offersHistory
+      ? `. A pair ignores source.history. To choose a history, first replace spec.pair and its annotation with spec.bootstrap.restore, with standby: {} and the archive of ${f.intent.otherSide} as its source`
+      : "";
   const message = f.observed.standby?.cannotTakeOver
     ? `set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
-    : `${status.problem.replace(/\.$/, "")}. See the logs of Job ${job}`;
+    : `${status.problem.replace(/\.$/, "")}${inPair}. See the logs of Job ${job}`;
   return { ...wait, problem: { reason: "StandbyFailing", message } };
 }
 
