@@ -20,6 +20,7 @@ import {
   restoredBy,
   restoreNamed,
   targetMark,
+  targetOf,
 } from "../../operator/types/index.ts";
 import { readNamed, readReferring } from "../cluster-objects.ts";
 import type { Flags } from "../commands/flags.ts";
@@ -30,7 +31,7 @@ import { follow, type Story } from "../follow.ts";
 import { refuseDuringImport } from "../import/advice.ts";
 import { ago } from "../status/table.ts";
 import { locationOf } from "./location.ts";
-import { checkExists, jobOf, storageOfVariable } from "./storage.ts";
+import { checkExists, clusterPath, jobOf, storageOfVariable } from "./storage.ts";
 import { readTarget, targetFlags } from "./target.ts";
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
@@ -46,10 +47,15 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
       "give --schedule, or a folder as --storage: one backup has only one state, so --to and --history cannot apply",
     );
   }
-  const settings = { source, ...keys, ...jobOf(flags) };
   const target = await find(cluster, context);
   if (target !== undefined) refuseDuringImport(target, "a restore");
   const maker = await makerOf(source, context);
+  const settings = {
+    source,
+    ...(maker && choiceIn(maker, source, flags)),
+    ...keys,
+    ...jobOf(flags),
+  };
   const model = maker?.spec.clusterRef.name;
   if (maker && "continuous" in maker.spec && !hasTarget(source)) {
     stdout(
@@ -182,10 +188,32 @@ async function sourceOf(line: CommandLine, context: CommandContext): Promise<Res
     throw new UsageError("give one of --backup, --schedule and --storage");
   }
   if (url !== undefined) return { location: await locationOf(url, line, context) };
+  if (flags.backup === undefined) return { scheduleRef: { name: flags.schedule ?? "" } };
   const surplus = (["source-cluster", "lineage"] as const).find((it) => flags[it] !== undefined);
-  if (surplus) throw new UsageError(`remove --${surplus}: it chooses a backup in a --storage`);
-  if (flags.backup !== undefined) return { backupRef: { name: flags.backup } };
-  return { scheduleRef: { name: flags.schedule ?? "" } };
+  if (surplus)
+    throw new UsageError(
+      `remove --${surplus}: it chooses a backup of a --schedule or in a --storage`,
+    );
+  return { backupRef: { name: flags.backup } };
+}
+
+/** Only a location has fields for --lineage and --source-cluster, so it takes the place of the schedule. */
+function choiceIn(
+  { metadata: { namespace = "" }, spec }: EtcdBackup | EtcdBackupSchedule,
+  source: RestoreSource,
+  { lineage, "source-cluster": given }: Flags,
+): RestoreSettings | undefined {
+  if (lineage === undefined && given === undefined) return undefined;
+  const cluster = clusterPath("--source-cluster", given ?? spec.clusterRef.name, namespace);
+  const location = { ...spec.destination, cluster, ...(lineage !== undefined && { lineage }) };
+  const identitySecretRef = spec.encryption?.identitySecretRef;
+  // A backup's Job needs far less memory than one that loads the data.
+  const { resources: _, ...job } = spec.job ?? {};
+  return {
+    source: { location, ...targetOf(source) },
+    ...(identitySecretRef && { encryption: { identitySecretRef } }),
+    ...(spec.job && { job }),
+  };
 }
 
 export async function keysOf(

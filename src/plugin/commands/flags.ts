@@ -141,7 +141,7 @@ export const commandFlags = {
     ...inSection("Finding and reading the backup", [
       flag(
         "--source-cluster=NAMESPACE/NAME",
-        "the cluster that was backed up in --storage (default: CLUSTER)",
+        "the cluster that was backed up (default: that of --schedule, or CLUSTER)",
       ),
       flag("--lineage=ID", "choose among unrelated clusters that had that name"),
       history,

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { EtcdRestore } from "../../src/operator/types/index.ts";
+import { restore } from "../../src/plugin/backups/restore.ts";
+import type { CommandLine } from "../../src/plugin/commands/line.ts";
+import type { CommandContext } from "../../src/plugin/context.ts";
+
+const destination = { s3: { bucket: "b", prefix: "p" } };
+const identitySecretRef = { name: "keys" };
+const spec = {
+  clusterRef: { name: "orders" },
+  destination,
+  encryption: { recipients: ["age1x"], identitySecretRef },
+  job: { serviceAccountName: "backups", resources: {} },
+};
+
+async function requested(given: object): Promise<EtcdRestore["spec"] | undefined> {
+  let made: EtcdRestore | undefined;
+  const api = {
+    get: async (_: unknown, namespace: string, name: string) => ({
+      metadata: { namespace, name },
+      spec: name === "nightly" ? spec : {},
+    }),
+    create: async (_: unknown, request: EtcdRestore) => {
+      made = request;
+      return request;
+    },
+  };
+  const line = { cluster: "copy", flags: { name: "r", "in-place": true, ...given } };
+  const context = { api, namespace: "shop", stdout: () => {} };
+  await restore(line as CommandLine, context as unknown as CommandContext);
+  return made?.spec;
+}
+
+test("--lineage and --source-cluster choose in a schedule's storage, with its keys and identity", async () => {
+  const schedule = "nightly";
+  assert.deepEqual(await requested({ schedule, lineage: "l" }), {
+    mode: "InPlace",
+    clusterRef: { name: "copy" },
+    source: { location: { ...destination, cluster: "shop/orders", lineage: "l" } },
+    encryption: { identitySecretRef },
+    job: { serviceAccountName: "backups" },
+  });
+  const other = await requested({ schedule, "source-cluster": "dr/orders", history: "h" });
+  assert.deepEqual(other?.source, {
+    location: { ...destination, cluster: "dr/orders" },
+    history: "h",
+  });
+  assert.deepEqual((await requested({ schedule }))?.source, { scheduleRef: { name: schedule } });
+  await assert.rejects(requested({ backup: "one", lineage: "l" }), /remove --lineage/);
+});
