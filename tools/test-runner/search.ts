@@ -49,6 +49,11 @@ const searches: Readonly<Record<string, Search>> = {
     args: (seconds) => ["test/operator/pair/cli.ts", `--seconds=${seconds}`],
     fixedIn: "test/operator/pair/seeds.sweep.test.ts",
   },
+  advice: {
+    share: 1,
+    args: (seconds) => ["test/operator/advice/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/operator/advice/faults.sweep.test.ts",
+  },
   fuzz: {
     share: 1,
     args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],

@@ -22,6 +22,8 @@ export type Side = (typeof sides)[number];
 export const otherThan = (side: Side): Side => (side === "ns/a" ? "ns/b" : "ns/a");
 export const done = { outcome: "Succeeded", message: "Done.", seconds: {} } as const;
 
+const sha256 = "0".repeat(64);
+
 export interface Data {
   /** One word for each write, so an earlier state is a prefix. */
   readonly writes: string;
@@ -111,7 +113,14 @@ export class Bucket extends MemoryDestination {
     if (verdict.kind === "Begin") return { ...done, empty: true, ...seen };
     if (verdict.newest === undefined) return failure("NoVerifiedBackup");
     const { clusterID: key, revision } = verdict.newest;
-    return { ...success({ key, revision, sha256: "0".repeat(64) }), ...seen };
+    return { ...success({ key, revision, sha256 }), ...seen };
+  }
+
+  /** One run of `newest`. */
+  newest(name: Side): JobReport {
+    const found = this.restorable.findLast(({ side }) => side === name);
+    if (found === undefined) return { ...done, empty: true };
+    return success({ key: found.clusterID, revision: found.revision, sha256 });
   }
 
   async #read(name: Side, turns: PairTurns | undefined): Promise<StoredSide> {

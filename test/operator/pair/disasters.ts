@@ -1,6 +1,6 @@
 /** What befalls a side, and the repairs that start new members on it. */
 
-import { isFinal, isHandingOver } from "../../../src/operator/types/index.ts";
+import { isFinal, restoreObstacle } from "../../../src/operator/types/index.ts";
 import { harm, votersOf } from "../losses.ts";
 import type { Pair } from "./pair.ts";
 import type { PairSite } from "./pair-site.ts";
@@ -33,15 +33,8 @@ export function recover(pair: Pair, { side, cluster }: PairSite): boolean {
 
 /** Restores the side's last archived state, where an EtcdRestore would not be rejected. */
 export function restoreInPlace(site: PairSite): void {
-  const { clusterID, transition } = site.cluster.status ?? {};
   const source = site.bucket.restorable.findLast(({ side }) => side === site.side);
-  if (
-    !source ||
-    !clusterID ||
-    isHandingOver(site.cluster) ||
-    !isFinal(transition?.phase ?? "Completed")
-  )
-    return;
+  if (!source || !site.cluster.status?.clusterID || restoreObstacle(site.cluster)) return;
   const location = { ...site.schedule.spec.destination, key: source.clusterID };
   site.request = { request: `ns/${site.next("restore")}/uid`, restore: { source: { location } } };
 }

@@ -12,6 +12,7 @@ import { Steps } from "../../../src/backup/job.ts";
 import type { HandOverOptions, JobOptions, ReopenOptions } from "../../../src/backup/options.ts";
 import { failureReport } from "../../../src/backup/report.ts";
 import { claimReopening } from "../../../src/backup/switchover/reopen.ts";
+import { voidHandover } from "../../../src/backup/switchover/void.ts";
 import { runClaim } from "../../../src/backup/turns/command.ts";
 import { TurnWatch } from "../../../src/backup/turns/watch.ts";
 import { createLogger } from "../../../src/io/index.ts";
@@ -64,6 +65,7 @@ export class PairSite extends Site {
   readonly #replicas = new Map<string, Replica>();
   #standby: StandbyPod | undefined;
   #recoveryBump = 0;
+  #restorableTime: string | undefined;
   #commandReport: JobReport | undefined;
   #watch: { readonly settings: string; readonly turns: TurnWatch } | undefined;
   #turn: NewestTurn | undefined;
@@ -75,7 +77,13 @@ export class PairSite extends Site {
     this.nowMs = around.nowMs;
     this.recreate();
     const location = { ...schedule().spec.destination, cluster: otherThan(side) };
-    this.bootstrapSource = { kind: "follow", location };
+    const search = {
+      storage: schedule().spec.destination,
+      command: ["newest", `--cluster=${side}`],
+    };
+    this.bootstrapSource = spec.bootstrap?.restore?.ifNoBackup
+      ? { kind: "search", search }
+      : { kind: "follow", location };
   }
 
   /** Deletes the EtcdCluster with all but its volumes, and creates it again. */
@@ -134,10 +142,14 @@ export class PairSite extends Site {
     const destination = { s3: { bucket: "b", prefix: this.prefix } };
     const archive = {
       history: "h1",
+      ...(this.#restorableTime && { lastRestorableTime: this.#restorableTime }),
       ...(this.successor && { successor: this.successor }),
       ...(this.#turn && { turn: this.#turn }),
     };
-    return schedule({ continuous: {}, destination }, { archive });
+    return schedule(
+      { continuous: {}, destination, clusterRef: { name: this.cluster.metadata.name } },
+      { archive },
+    );
   }
 
   override observe(): Observed {
@@ -162,7 +174,16 @@ export class PairSite extends Site {
         ...(isAdopting && { record: this.record }),
         schedules: this.hasSchedule ? [this.schedule] : [],
       },
-      ...(awaitsSource && { standby: { ...seen.standby, report: { state: "AwaitingConsent" } } }),
+      ...(awaitsSource && {
+        standby: { ...seen.standby, report: { state: "AwaitingConsent", revision: 1 } },
+      }),
+      ...(seen.standby &&
+        !this.#reach(this.bucket) && {
+          standby: {
+            ...seen.standby,
+            report: { state: "Failing", problem: "The storage does not answer." },
+          },
+        }),
       lookUpJob: aged(this.lookUpJob),
       claimJob: aged(this.claimJob),
     };
@@ -257,6 +278,9 @@ export class PairSite extends Site {
     await this.#watch?.turns.poll();
     if (!this.hasQuorum() || isHandedOver(this.cluster)) return;
     bucket.store({ side, clusterID, history: clusterID, revision, record, ...this.data });
+    // The model's clock may stand still, and a base takes time.
+    if (bucket.histories.get(clusterID)?.isRestorable)
+      this.#restorableTime = new Date(this.nowMs + 1).toISOString();
     const heir = bucket.restorable.find(
       (it) => it.side !== side && it.origin?.clusterID === clusterID,
     );
@@ -272,11 +296,13 @@ export class PairSite extends Site {
       !this.slow.has("seedJob") &&
       this.volumes.has(member) &&
       (await this.#runSeedJob(member, job.command));
-    const isRunning = this.job?.state === "running" && this.hasQuorum() && !this.slow.has("job");
+    const isRunning = this.job?.state === "running" && !this.slow.has("job");
     this.#commandReport = isRunning ? await this.#runHandoverJob() : undefined;
     if (job && !result) this.jobs.delete(member);
     this.turn();
     if (job) this.jobs.set(member, job);
+    if (job?.command === "backup restore" && !result && !this.#reach(this.bucket))
+      job.report = failure("DestinationUnreachable");
     if (job?.report && result) {
       const { handover: _, ...report } = job.report;
       job.report = { ...report, ...result, features: this.#features };
@@ -361,23 +387,35 @@ export class PairSite extends Site {
     if (bucket === undefined) return failure("DestinationUnreachable");
     if (options.kind === "newest" && options.pair)
       return await bucket.lookUp(this.side, options.pair, this.knowsTurns);
+    if (options.kind === "newest") return bucket.newest(this.side);
     if (options.kind !== "claim") throw new Error(`no Job runs ${options.kind}`);
-    const nowMs = (): number => this.nowMs;
-    const { signal } = new AbortController();
-    const report = await runClaim(options, {
-      destination: bucket,
-      nowMs,
-      signal,
-      steps: new Steps(logger, nowMs),
-    });
+    const report = await runClaim(options, this.#jobOn(bucket));
     if (report.outcome === "Succeeded")
       this.confirmed.set(options.token, { atMs: this.nowMs, bucket });
     return report;
   }
 
+  #jobOn(destination: Bucket) {
+    const nowMs = (): number => this.nowMs;
+    return {
+      destination,
+      nowMs,
+      signal: new AbortController().signal,
+      steps: new Steps(logger, nowMs),
+    };
+  }
+
   async #runHandoverJob(): Promise<JobReport | undefined> {
     const options = this.#options.get("job");
     const bucket = options && this.#reach(this.#bucketOf(options));
+    if (options?.kind === "reopen" && options.onlyVoid)
+      return bucket
+        ? await voidHandover(options, this.#jobOn(bucket)).catch(asReport)
+        : failure("DestinationUnreachable");
+    if (!this.hasQuorum()) return undefined;
+    this.logged = bucket
+      ? undefined
+      : { state: "Preparing", problem: "The storage does not answer." };
     if (options?.kind === "reopen") return await this.#reopen(options, bucket);
     return options?.kind === "hand-over"
       ? bucket && (await this.#handOver(options, bucket))

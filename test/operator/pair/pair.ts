@@ -1,6 +1,7 @@
 /** Two sides and a client that writes. The rules are checked after every move. */
 
 import assert from "node:assert/strict";
+import type { Plan } from "../../../src/operator/cluster/plan/index.ts";
 import type { EtcdClusterSpec, PairSpec } from "../../../src/operator/types/index.ts";
 import { reconcile, stepText } from "../story.ts";
 import { otherThan, type Side, Surroundings, sides } from "./bucket.ts";
@@ -17,6 +18,8 @@ export class Pair {
   readonly rules = new TurnRules();
   readonly sites = new Map<Side, PairSite>();
   readonly log: string[] = [];
+  /** Each side's last plan. */
+  readonly plans = new Map<Side, Plan>();
   /** A consent suspends the rules about writers and writes until `assertServedBy`. */
   hasConsent = false;
   isWriting = true;
@@ -64,6 +67,8 @@ export class Pair {
       it.volume,
       it.job,
       it.inspect,
+      it.statefulSet?.uid,
+      it.pod?.stuck,
       it.pod?.uid,
       it.pod?.deleting,
       it.pod?.ready,
@@ -83,6 +88,7 @@ export class Pair {
     ]);
     if (this.#idleAt.get(site.side) === seen) return false;
     const { plan, refused } = reconcile(site);
+    this.plans.set(site.side, plan);
     this.#idleAt.set(site.side, plan.step ? "" : seen);
     if (plan.step)
       this.log.push(

@@ -231,6 +231,7 @@ test("a forced promotion without the storage claims later, and the earlier turn 
     await promote(pair);
     assert.deepEqual(serving(pair), sides);
     pair.sync(primary);
+    await pair.settle();
     pair.site(b).isCutOff = false;
     await pair.settle();
     assert.deepEqual(serving(pair), primary === b ? [b] : sides);

@@ -21,14 +21,15 @@ const hasDisk = ({ volume }: ObservedMember): boolean => volume !== undefined &&
 
 export function pendingPod(f: Facts): Diagnosis | undefined {
   const members = f.members.filter((it) => it.pod?.unschedulable && !isRemoved(f, it));
-  const m = members.find(hasDisk) ?? members[0];
+  const nextSeed = f.observed.next?.members.find((it) => it.pod?.unschedulable && hasDisk(it));
+  const m = members.find(hasDisk) ?? nextSeed ?? members[0];
   if (m === undefined) return undefined;
   if (!hasDisk(m)) {
     const message = `${m.name} cannot start, because its volume is gone. The operator can replace it only while the others have a quorum. Without one, follow problem QuorumLost`;
     return { reason: "MemberPending", message, members };
   }
   // Without a member list, a voter would look like a member that has yet to be added.
-  const isJoining = f.observed.live !== undefined && !f.voters.includes(m);
+  const isJoining = f.observed.live !== undefined && !f.voters.includes(m) && m !== nextSeed;
   const elsewhere =
     isJoining && m.volume?.capacity !== undefined
       ? `. It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}`

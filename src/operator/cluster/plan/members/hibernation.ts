@@ -4,6 +4,8 @@
  */
 
 import {
+  advise,
+  editRemedy,
   type HibernationStatus,
   isHandedOver,
   isHibernated,
@@ -157,11 +159,14 @@ function volumesLeft(f: Facts): { readonly gone: string[]; readonly areEnough: b
 function missingVolumes(f: Facts): Problem | undefined {
   const { gone, areEnough } = volumesLeft(f);
   if (gone.length === 0) return undefined;
+  const wake = editRemedy({ "spec.hibernation.enabled": false });
   const advice = areEnough
-    ? "end the hibernation, so that the operator replaces it from the other members"
-    : "keep the backups, end the hibernation, and then recover or restore. The other volumes cannot form a quorum";
-  const message = `the volume of ${gone.join(", ")} is gone: ${advice}`;
-  return { reason: "VolumeMissing", message };
+    ? advise`${wake}, so that the operator replaces it from the other members`
+    : advise`keep the backups, ${wake}, and then recover or restore. The other volumes cannot form a quorum`;
+  return {
+    reason: "VolumeMissing",
+    ...advise`the volume of ${gone.join(", ")} is gone: ${advice}`,
+  };
 }
 
 /** Forgets a backup that is no longer asked for, or whose data a restore or recovery replaces. */

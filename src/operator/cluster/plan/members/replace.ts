@@ -1,7 +1,7 @@
 /** Nominates lost voters, and reports them. See src/operator/cluster/DESIGN.md#lost-members. */
 
 import { timeText } from "../../../runtime/index.ts";
-import type { Problem } from "../../../types/index.ts";
+import { advise, editRemedy, type Problem, repairRemedy } from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
 import { areOthersHealthy, type Facts, isHealthy } from "../facts.ts";
 import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
@@ -25,8 +25,11 @@ function refusal(f: Facts, { member: m }: Loss): Problem | undefined {
     const care = isHealthy(m) ? "it still serves, so do not delete its pod; " : "";
     const isSafe = f.voterCount > 1 && (isHealthy(m) ? areOthersHealthy(f, m) : !awaited(f, m));
     const byHand = isSafe ? `, or remove it by hand (etcdctl member remove ${m.peer?.id})` : "";
-    const message = `${care}set spec.repair.automatic to true${byHand}: then a new member takes its place`;
-    return { reason: "MemberLost", message };
+    const automatic = editRemedy({ "spec.repair.automatic": true });
+    return {
+      reason: "MemberLost",
+      ...advise`${care}${automatic}${byHand}: then a new member takes its place`,
+    };
   }
   if ((f.observed.keptVolumes ?? 0) >= keptVolumesMax && f.status.removing !== m.name) {
     const message = `not replaced: ${f.observed.keptVolumes} volumes of lost members are kept already, so look for what destroys them; then delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${f.cluster.metadata.name},quoin.dev/lost)`;
@@ -46,10 +49,11 @@ function delay(f: Facts, { member: m, cause }: Loss): Problem | undefined {
   }
   const silent = f.voters.filter((v) => v !== m && !isHealthy(v)).map((v) => v.name);
   const who = [...silent, ...f.strangers.map((s) => `member ${s.id}`)].join(", ");
-  const message = isHealthy(m)
-    ? `it still serves and stays until all other members are healthy: bring ${who} back first, and do not delete its pod`
-    : `not replaced yet: without it ${f.healthyVoters} healthy of ${f.voterCount - 1} members would be left, and ${quorum(f.voterCount - 1)} must agree on every write; bring ${who} back first`;
-  return { reason: "QuorumAtRisk", message };
+  const bringBack = repairRemedy("RunPod", `bring ${who} back first`);
+  const advice = isHealthy(m)
+    ? advise`it still serves and stays until all other members are healthy: ${bringBack}, and do not delete its pod`
+    : advise`not replaced yet: without it ${f.healthyVoters} healthy of ${f.voterCount - 1} members would be left, and ${quorum(f.voterCount - 1)} must agree on every write; ${bringBack}`;
+  return { reason: "QuorumAtRisk", ...advice };
 }
 
 /** Reports lost members and unreachable nodes in condition Degraded. */
@@ -62,8 +66,8 @@ export function lossProblem(f: Facts): Diagnosis | undefined {
     if (why === undefined) return { reason: "MemberLost", message: lossText(f, first), members };
     const others = losses.slice(1).map((l) => l.member.name);
     const also = others.length === 0 ? "" : ` (lost too: ${others.join(", ")})`;
-    const message = `member ${first.member.name} is lost: ${first.what}${also}; ${why.message}`;
-    return { reason: why.reason, message, members };
+    const advice = advise`member ${first.member.name} is lost: ${first.what}${also}; ${why}`;
+    return { reason: why.reason, ...advice, members };
   }
   return silentNode(f) ?? replacingProblem(f) ?? unplaced(f);
 }
@@ -98,11 +102,13 @@ function unplaced(f: Facts): Problem | undefined {
   if (m?.volume === undefined || surplus(f).includes(m)) return undefined;
   if (failedTemplate(f)?.member === m.name) {
     // A replacement would get the same template and find no node either.
-    const message = `${failedTemplateAdvice(f)}, or free resources on its node to fit spec.resources; ${f.healthyVoters} of ${f.voterCount} members serve`;
-    return { reason: "MemberPending", message };
+    const free = repairRemedy("RunPod", "free resources on its node to fit spec.resources");
+    const advice = advise`${failedTemplateAdvice(f)}, or ${free}; ${f.healthyVoters} of ${f.voterCount} members serve`;
+    return { reason: "MemberPending", ...advice };
   }
-  const message = `${m.name} waits for a node (${m.pod?.stuck}). To bring it back with its data, uncordon its node or make room on it. If the node is gone for good, delete its volume (kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}) to have the member replaced. ${f.healthyVoters} of ${f.voterCount} members serve`;
-  return { reason: "MemberPending", message };
+  const room = repairRemedy("RunPod", "uncordon its node or make room on it");
+  const advice = advise`${m.name} waits for a node (${m.pod?.stuck}). To bring it back with its data, ${room}. If the node is gone for good, delete its volume (kubectl -n ${f.cluster.metadata.namespace} delete pvc ${m.volume.name}) to have the member replaced. ${f.healthyVoters} of ${f.voterCount} members serve`;
+  return { reason: "MemberPending", ...advice };
 }
 
 /** Reports a replacement between the removal and the new member's promotion. */

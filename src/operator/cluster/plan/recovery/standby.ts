@@ -11,6 +11,7 @@ import {
   commandRemedy,
   consentRemedy,
   releaseWith,
+  repairRemedy,
   sideOf,
 } from "../../../types/index.ts";
 import { annotationPromote } from "../../objects/index.ts";
@@ -102,10 +103,10 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
     f.intent.kind === "Pair" && f.observed.standby?.offersHistory
       ? `. A pair ignores source.history. To choose a history, first replace spec.pair and its annotation with spec.bootstrap.restore, with standby: {} and the archive of ${f.intent.otherSide} as its source`
       : "";
-  const message = f.observed.standby?.cannotTakeOver
-    ? `set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
-    : `${status.problem.replace(/\.$/, "")}${inPair}. See the logs of Job ${job}`;
-  return { ...wait, problem: { reason: "StandbyFailing", message } };
+  const advice = f.observed.standby?.cannotTakeOver
+    ? advise`set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
+    : advise`${status.problem.replace(/\.$/, "")}${inPair}. ${repairRemedy("MendJob", `See the logs of Job ${job}`)}`;
+  return { ...wait, problem: { reason: "StandbyFailing", ...advice } };
 }
 
 /** Only loading and promoting are work that can stand still, so only their messages have figures. */

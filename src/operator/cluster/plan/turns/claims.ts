@@ -88,7 +88,7 @@ export function mayOvertake(
 }
 
 /** The claim of members that serve already. */
-export function lateClaim(f: Facts): ClaimOrder | undefined {
+function lateClaim(f: Facts): ClaimOrder | undefined {
   const schedule = turnSchedule(f);
   const { intent: pair, cluster } = f;
   const { clusterID, clusterToken: token = "", turn: own, transition } = f.status;

@@ -1,0 +1,18 @@
+// Follows the status after each fault in each phase of each long operation. `npm run search -- advice` draws fresh triples.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { operations, pairsOf, playSeed } from "./trial.ts";
+
+for (const operation of Object.keys(operations)) {
+  test(`the status leads out of any fault while ${operation}`, async (t) => {
+    const stories = await pairsOf(operation);
+    assert.ok(stories.length >= 32, "the operation has too few phases");
+    for (const story of stories) await story();
+    t.diagnostic(`${stories.length} pairs of a phase and a fault`);
+  });
+}
+
+test("the status leads out of two faults during an operation", async () => {
+  for (let seed = 1; seed <= 200; seed++) await playSeed(seed);
+});

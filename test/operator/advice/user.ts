@@ -1,0 +1,156 @@
+/** A user who does only what the status says. Commands run through the real plugin and a restore's real checks. */
+
+import assert from "node:assert/strict";
+import { rival } from "../../../src/operator/restore/plan/pre-flight.ts";
+import type { KubeApi, Resource } from "../../../src/operator/runtime/index.ts";
+import {
+  type EtcdClusterSpec,
+  type EtcdRestore,
+  isStandby,
+  type Remedy,
+  remedyText,
+  resources,
+} from "../../../src/operator/types/index.ts";
+import { runPlugin } from "../../../src/plugin/index.ts";
+import type { Side } from "../pair/bucket.ts";
+import { restoreInPlace } from "../pair/disasters.ts";
+import type { Pair } from "../pair/pair.ts";
+import type { PairSite } from "../pair/pair-site.ts";
+
+export interface Offer {
+  readonly site: PairSite;
+  readonly remedy: Remedy;
+}
+
+/** As a merge patch does. */
+function merged(target: unknown, patch: unknown): unknown {
+  if (typeof patch !== "object" || patch === null) return patch;
+  const fields: Record<string, unknown> = { ...(target as object) };
+  for (const [name, value] of Object.entries(patch)) {
+    if (value === null) delete fields[name];
+    else fields[name] = merged(fields[name], value);
+  }
+  return fields;
+}
+
+export class User {
+  readonly #pair: Pair;
+  /** What the status has said would be lost, for the steps taken so far. */
+  readonly accepted: string[] = [];
+
+  constructor(pair: Pair) {
+    this.#pair = pair;
+  }
+
+  /** Leaves out repairs of what works, edits that are made, and the promotion of what is no standby. */
+  offers(): Offer[] {
+    return [...this.#pair.sites.values()].flatMap((site) => {
+      const { problems = [], conditions = [] } = site.cluster.status ?? {};
+      const shown = [...problems, ...conditions].map(({ message }) => message).join("\n");
+      assert.doesNotMatch(shown, /\[object|undefined|delete this EtcdCluster/);
+      const { remedies = [] } = this.#pair.plans.get(site.side) ?? {};
+      for (const remedy of remedies)
+        assert.ok(shown.includes(remedyText(remedy)), `no message says: ${remedyText(remedy)}`);
+      return remedies
+        .filter((remedy) => this.#applies(site, remedy))
+        .map((remedy) => ({ site, remedy }));
+    });
+  }
+
+  #applies(site: PairSite, remedy: Remedy): boolean {
+    if (remedy.kind === "Edit")
+      return JSON.stringify(edited(site, remedy.set)) !== JSON.stringify(site.cluster.spec);
+    if (remedy.kind === "Command") {
+      const { cluster, promote } = this.#siteOf(remedy.args);
+      const isAsked =
+        promote === (remedy.args.includes("--force") ? "Force" : "IfSourceStopped") ||
+        promote === "Force";
+      return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
+    }
+    if (remedy.repair === "RunPod") return site.podsMax === 0;
+    return remedy.repair !== "MendJob" || site.bucket.isDown;
+  }
+
+  #siteOf([, namespace, , name]: readonly string[]): PairSite {
+    return this.#pair.site(`${namespace}/${name}` as Side);
+  }
+
+  async take({ site, remedy }: Offer): Promise<void> {
+    this.#pair.log.push(`${site.side}: THE USER: ${remedyText(remedy)}`);
+    if (remedy.loses) this.accepted.push(remedy.loses);
+    if (remedy.kind === "Edit") this.#apply(site, edited(site, remedy.set));
+    else if (remedy.kind === "Command") await this.#run(remedy.args);
+    else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
+    else if (remedy.repair === "MendJob") site.bucket.isDown = false;
+    else {
+      assert.equal(remedy.repair, "DeleteStatefulSet");
+      const name = remedy.text.split(" ").at(-1) ?? "";
+      site.act({
+        kind: "delete",
+        target: "StatefulSet",
+        name,
+        uid: site.sets.get(name)?.uid ?? "",
+      });
+    }
+  }
+
+  /** Both sides get spec.pair from one manifest. */
+  #apply(site: PairSite, spec: EtcdClusterSpec): void {
+    const removed = Object.keys(site.cluster.spec).map((field) => [field, null]);
+    this.#pair.apply(site.side, { ...Object.fromEntries(removed), ...spec });
+    if (spec.pair) this.#pair.sync(spec.pair.primary as Side, spec.pair);
+  }
+
+  async #run(args: readonly string[]): Promise<void> {
+    const site = this.#siteOf(args);
+    const api = {
+      get: async (kind: Resource) =>
+        kind === resources.etcdClusters ? site.cluster : site.schedule,
+      list: async () => ({ items: [site.schedule] }),
+      patch: async (
+        _kind: Resource,
+        _namespace: string,
+        _name: string,
+        body: { spec: object },
+        _signal: unknown,
+        dryRun: unknown,
+      ) => {
+        const spec = merged(site.cluster.spec, body.spec) as EtcdClusterSpec;
+        if (!dryRun) this.#apply(site, spec);
+        return { ...site.cluster, spec };
+      },
+      create: async (_kind: Resource, restore: EtcdRestore) => {
+        assert.equal(rival({ restore, now: site.now }, site.cluster), undefined);
+        restoreInPlace(site);
+        assert.ok(site.request, "the advised restore finds no backup");
+        return restore;
+      },
+      close() {},
+    } as unknown as KubeApi;
+    let printed = "";
+    const print = (text: string): string => (printed += text);
+    const code = await runPlugin(args, {
+      clock: {
+        nowMs: () => 0,
+        wallMs: () => site.nowMs,
+        after: () => assert.fail(`it waits: ${printed}`),
+        soon: setImmediate,
+      },
+      signal: new AbortController().signal,
+      connect: () => ({ api, namespace: "default" }),
+      stdout: print,
+      stderr: print,
+    });
+    assert.equal(code, 0, `the advised command is refused: ${printed}`);
+  }
+}
+
+function edited({ cluster }: PairSite, set: Readonly<Record<string, unknown>>): EtcdClusterSpec {
+  const patches = Object.entries(set).map(([path, value]) =>
+    path
+      .split(".")
+      .slice(1)
+      .reduceRight((inner, name) => ({ [name]: inner }), value),
+  );
+  return patches.reduce(merged, cluster.spec) as EtcdClusterSpec;
+}
