@@ -182,15 +182,38 @@ const returnStages: readonly Stage[] = [beginReturn, paused, ...mixedGate, clean
 /** The next step for what was observed. */
 export function plan(observed: Observed, context: PlanContext): Plan {
   const facts = gatherFacts(observed, context);
+  const decided = decide(facts);
+  const problem = decided.reason === "Paused" ? decide(facts, whilePaused).problem : undefined;
   const unapplied = isMixed(facts.cluster) ? quotasProblem(facts) : undefined;
   const warning = unapplied ?? quotaWarning(facts) ?? overrideWarning(facts);
   return {
     ...(warning ? { warning } : {}),
-    ...withProblems(facts, decide(facts)),
+    ...withProblems(facts, { ...decided, ...(problem && { problem }) }),
   };
 }
 
-function decide(facts: Facts): Plan {
+/** No later stage needs their steps in order to find its problem. */
+const chores: readonly Stage[] = [
+  finalizer,
+  growVolumes,
+  followData,
+  baseObjects,
+  labelForAliases,
+  latchAddresses,
+  editedSets,
+  lowerMemory,
+  requestedRestart,
+  requestedLeaderChange,
+  removeClaimJob,
+];
+
+/** Finds what would stop the operator without the pause. A chore stays undone meanwhile, and must not hide that. */
+function whilePaused(stage: Stage, f: Facts): Plan | undefined {
+  const result = stage === paused ? undefined : stage(f);
+  return result?.step && chores.includes(stage) ? undefined : result;
+}
+
+function decide(facts: Facts, run = (stage: Stage, f: Facts) => stage(f)): Plan {
   const isDeleted = facts.cluster.metadata.deletionTimestamp !== undefined;
   if (isDeleted && !isHeld(facts)) {
     return (
@@ -201,7 +224,7 @@ function decide(facts: Facts): Plan {
   }
   let waiting: Plan | undefined;
   for (const stage of isDeleted ? returnStages : isMixed(facts.cluster) ? importStages : stages) {
-    const result = stage(facts);
+    const result = run(stage, facts);
     if (result === undefined) continue;
     // While a restore prepares its seed, the later stages still manage the serving members.
     if (stage === transition && result.step === undefined && isBeside(facts.status.transition)) {
