@@ -38,6 +38,8 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Problem, type: string, jsonPath: '.status.problems[0].reason'}
         - {name: Quota%, type: integer, priority: 1, jsonPath: .status.quota.usedPercent}
+        - {name: Role, type: string, jsonPath: .status.role}
+        - {name: Backups, type: string, jsonPath: .status.backups}
       schema:
         openAPIV3Schema:
           type: object
@@ -1643,6 +1645,8 @@ spec:
                 seed: {type: string, description: "The member that formed the cluster."}
                 bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
+                role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
+                backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}

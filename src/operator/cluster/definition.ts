@@ -55,14 +55,21 @@ function losesServices({
   return memberServices.length > 0 || settingsDigest(clientService) !== undefined;
 }
 
-/** An older definition drops status.problems, so a missing list alone causes a write only with the figures. */
+/** They came in one release. Every status has `backups`, so its absence shows that all may be dropped. */
+const besideBackups = { backups: undefined, role: undefined };
+
+/** An older definition drops some fields, so their absence alone causes a write only with the figures. */
 export function isStoredAs(
   built: EtcdClusterStatus,
   stored: EtcdClusterStatus | undefined,
   freshFigures = false,
 ): boolean {
-  const { problems: _, ...unlisted } = built;
-  return isDeepStrictEqual(stored?.problems || freshFigures ? built : unlisted, stored);
+  if (freshFigures) return isDeepStrictEqual(built, stored);
+  const ignored = {
+    ...(stored?.problems === undefined && { problems: undefined }),
+    ...(stored?.backups === undefined && besideBackups),
+  };
+  return isDeepStrictEqual({ ...built, ...ignored }, { ...stored, ...ignored });
 }
 
 export const outdatedMessage = (detail: string): string =>

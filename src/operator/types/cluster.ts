@@ -251,6 +251,9 @@ export interface EtcdClusterStatus {
   readonly bootstrapped?: boolean;
   /** Identifies the spec.bootstrap.restore whose storage had nothing, so that it started empty. */
   readonly startedEmpty?: string;
+  /** These two are only for the columns of `kubectl get`. */
+  readonly role?: "Primary" | "Standby" | "Closed" | "Superseded";
+  readonly backups?: string;
   /** The version and image to use if the spec names none. Latched at creation. */
   readonly version?: string;
   readonly image?: string;

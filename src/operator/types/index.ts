@@ -24,6 +24,7 @@ export * from "./remedy.ts";
 export * from "./resources.ts";
 export * from "./restore.ts";
 export * from "./restore-request.ts";
+export * from "./schedule-problems.ts";
 export * from "./services.ts";
 export * from "./step-fields.ts";
 export * from "./tls.ts";

@@ -7,11 +7,12 @@ import {
   type Incident,
   type PhaseTime,
   runbookOf,
+  scheduleProblems,
 } from "../../operator/types/index.ts";
 import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby } from "./archive.ts";
 import { describeAbandoned, describeHandover, describePair } from "./handover.ts";
-import { describeProblems, scheduleProblems } from "./problems.ts";
+import { describeProblems } from "./problems.ts";
 import { age, ago, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */

@@ -1,13 +1,13 @@
 /** Collects the problems of a cluster and of its schedules, for both forms of `kubectl quoin status`. */
 import {
-  type Condition,
   conditionOf,
   type EtcdBackupSchedule,
   type EtcdCluster,
-  hasReason,
   type Problem,
   type Reason,
+  restsWithCluster,
   runbookOf,
+  scheduleProblems,
 } from "../../operator/types/index.ts";
 import { row } from "./archive.ts";
 import { isSuperseded } from "./handover.ts";
@@ -22,17 +22,6 @@ function clusterProblems(cluster: EtcdCluster): readonly ShownProblem[] {
   return cluster.status?.problems ?? (degraded?.status === "True" ? [degraded] : []);
 }
 
-/** A check that cannot run leaves its condition Unknown. The other conditions repeat BackupReady. */
-const isProblem = (it: Condition<"schedule">): boolean =>
-  ["BackupReady", "BackupsIntact", "Copied", "Archiving"].includes(it.type) &&
-  (it.status === "False" || hasReason(it, "CheckFailed", "CheckRefused", "NoReport"));
-
-/** One condition for each reason, since BackupReady repeats that of Archiving. */
-export const scheduleProblems = ({ status }: EtcdBackupSchedule): Condition<"schedule">[] =>
-  (status?.conditions ?? [])
-    .filter(isProblem)
-    .filter((it, i, all) => all.findIndex(({ reason }) => reason === it.reason) === i);
-
 /** For the column PROBLEM. It leaves out a schedule that only rests with its cluster. */
 export function problemReasons(
   cluster: EtcdCluster,
@@ -45,7 +34,7 @@ export function problemReasons(
     ),
     ...schedules.flatMap((schedule) =>
       scheduleProblems(schedule)
-        .filter((it) => !hasReason(it, "Hibernated", "HandedOver", "ClusterNotReady"))
+        .filter((it) => !restsWithCluster(it))
         .map(({ reason }) => `${schedule.metadata.name}:${reason}`),
     ),
   ]);

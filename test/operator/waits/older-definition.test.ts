@@ -1,4 +1,4 @@
-// Tests a whole operator under a definition that drops status.problems.
+// Tests a whole operator under a definition that drops status.problems and status.backups.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -12,7 +12,10 @@ async function warned(t: TestContext, spec: object = {}): Promise<Site> {
   const put = site.api.put.bind(site.api);
   t.mock.method(site.api, "put", (...[resource, object, mode]: Parameters<typeof put>) => {
     if (resource.kind !== "EtcdCluster" || !object.status) return put(resource, object, mode);
-    const kept = { ...object, status: { ...object.status, problems: undefined } };
+    const kept = {
+      ...object,
+      status: { ...object.status, problems: undefined, backups: undefined },
+    };
     // An API server announces no write that changes nothing.
     const isSame = JSON.stringify(kept) === JSON.stringify(site.cluster("a"));
     return isSame ? structuredClone(site.cluster("a")) : put(resource, kept, mode);

@@ -27,15 +27,15 @@ import { observeLookUp } from "./recovery/look-up.ts";
 import type { ObservedHandover, ObservedIncarnation } from "./types.ts";
 import { readJobLog } from "./workloads/job-progress.ts";
 
-/** A cluster without a handover costs one list of the schedules. Throws KubeError. */
+/** A cluster without a handover costs no request. Throws KubeError. */
 export async function observeHandover(
   cluster: EtcdCluster,
+  all: readonly EtcdBackupSchedule[],
   present: ObservedIncarnation,
   endpoints: ReadonlyMap<string, string>,
   c: ObserveContext,
 ): Promise<ObservedHandover> {
   const { handover, demotion, seed, clusterID } = cluster.status ?? {};
-  const all = await listSchedules(cluster, c);
   const schedules = all.filter(({ spec }) => spec.continuous);
   const plainSchedules = all.filter(({ spec }) => !spec.continuous);
   const job = handover && (await observeJob(cluster, c));
@@ -53,14 +53,16 @@ export async function observeHandover(
   };
 }
 
-async function listSchedules(
+export async function listSchedules(
   { metadata: { namespace, name } }: EtcdCluster,
   { reader, signal }: ObserveContext,
 ): Promise<EtcdBackupSchedule[]> {
   try {
     const within = { namespace, signal };
     const { items } = await reader.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
-    return items.filter(({ spec }) => spec.clusterRef.name === name);
+    return items
+      .filter(({ spec }) => spec.clusterRef.name === name)
+      .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
   } catch (error) {
     if (isNotFound(error)) return []; // Its CRD is not installed.
     throw error;

@@ -37,7 +37,7 @@ import {
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { observeGrowth } from "./growth.ts";
-import { observeHandover } from "./handover.ts";
+import { listSchedules, observeHandover } from "./handover.ts";
 import { observeImport } from "./import.ts";
 import { observeLastBackup } from "./last-backup.ts";
 import { findLostTls, hasLostPodIds } from "./lost-latches.ts";
@@ -138,6 +138,7 @@ export async function observe(
   const inUse = [...incarnations.present.volumes, ...(incarnations.next?.volumes ?? [])];
   const growthRefusals = await observeGrowth(cluster, inUse, c);
   const hashes = await c.hashes?.observe(cluster, present, endpoints, c, imported?.members);
+  const schedules = await listSchedules(cluster, c);
   const known = { cluster, ...present, ...(secured ? { tls: secured.tls } : {}) };
   return {
     endpoints,
@@ -165,7 +166,8 @@ export async function observe(
       ...requests,
       import: imported,
       ...(await observeStorageJobs(cluster, c)),
-      handover: await observeHandover(cluster, present, endpoints, c),
+      schedules,
+      handover: await observeHandover(cluster, schedules, present, endpoints, c),
       quotas: await observeQuotas(cluster, present, endpoints, c),
       lastBackup: await observeLastBackup(cluster, c),
       promotionWarning: await observePromotion(cluster, c),

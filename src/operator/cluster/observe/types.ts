@@ -342,6 +342,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Read until the cluster has formed. */
   readonly lookUpJob?: ObservedLookUp | undefined;
   readonly claimJob?: ObservedLookUp | undefined;
+  /** All schedules of the cluster, by name. */
+  readonly schedules?: readonly EtcdBackupSchedule[];
   /** HashKV by member, all at one revision. Read only at the end of a transition, and in an import. */
   readonly hashes?: { readonly revision: number; readonly byMember: ReadonlyMap<string, number> };
   /** Why the last attempt to read `hashes` ended without them. */

@@ -20,6 +20,7 @@ import {
 } from "../objects/index.ts";
 import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
+import { columns } from "./columns.ts";
 import { problemsAndConditions } from "./conditions.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "./facts.ts";
 import { importStatus } from "./import/phases.ts";
@@ -69,6 +70,7 @@ export function buildStatus(
     progress: _progress,
     waitingSince: _waiting,
     standby: _standby,
+    role: _role,
     ...kept
   } = old;
   const services = serviceStatuses(f);
@@ -108,6 +110,7 @@ export function buildStatus(
     ...(handover === undefined ? {} : { handover }),
     ...importStatus(f, input.plan),
     ...tlsStatus(f),
+    ...columns(f, input.plan),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",
     ...problemsAndConditions(f, bootstrapped, input),

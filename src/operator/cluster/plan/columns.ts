@@ -1,0 +1,37 @@
+/** Sums up a cluster's role and backups for `kubectl get`. No decision reads either. */
+
+import {
+  conditionOf,
+  type EtcdClusterStatus,
+  hasReason,
+  isClosed,
+  isStandby,
+  restsWithCluster,
+  scheduleProblems,
+} from "../../types/index.ts";
+import type { Facts } from "./facts.ts";
+import type { Plan } from "./types.ts";
+
+export function columns(f: Facts, plan: Plan): Pick<EtcdClusterStatus, "role" | "backups"> {
+  const role = roleOf(f, plan);
+  return { ...(role && { role }), backups: backupsOf(f) };
+}
+
+/** What the cluster is now, whatever spec.pair.primary asks for. */
+function roleOf({ cluster, status }: Facts, { problems = [] }: Plan): EtcdClusterStatus["role"] {
+  if (isClosed(cluster)) return "Closed";
+  if (problems.some((it) => hasReason(it, "TurnLost", "SuccessorFound"))) return "Superseded";
+  if (status.clusterID === undefined) return isStandby(cluster) ? "Standby" : undefined;
+  return cluster.spec.pair && "Primary";
+}
+
+function backupsOf({ observed: { schedules = [] } }: Facts): string {
+  if (schedules.length === 0) return "None";
+  const problems = schedules.flatMap(scheduleProblems);
+  const failing = problems.filter((it) => !restsWithCluster(it));
+  // A schedule that is new or suspended must not hide one that fails.
+  const worst = failing.find((it) => !hasReason(it, "NeverBackedUp", "Suspended")) ?? failing[0];
+  if (worst !== undefined) return worst.reason;
+  const isReady = schedules.some((it) => conditionOf(it, "BackupReady")?.status === "True");
+  return isReady && problems.length === 0 ? "OK" : "Idle";
+}
