@@ -1647,6 +1647,11 @@ spec:
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
                 role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
                 backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
+                settledConsents:
+                  description: The last values of spec.pair.consent that have matched here, or that may be meant for other members. They cause no warning.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items: {type: string}
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}

@@ -56,7 +56,7 @@ function losesServices({
 }
 
 /** They came in one release. Every status has `backups`, so its absence shows that all may be dropped. */
-const besideBackups = { backups: undefined, role: undefined };
+const besideBackups = { backups: undefined, role: undefined, settledConsents: undefined };
 
 /** An older definition drops some fields, so their absence alone causes a write only with the figures. */
 export function isStoredAs(

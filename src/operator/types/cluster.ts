@@ -254,6 +254,8 @@ export interface EtcdClusterStatus {
   /** These two are only for the columns of `kubectl get`. */
   readonly role?: "Primary" | "Standby" | "Closed" | "Superseded";
   readonly backups?: string;
+  /** The consents that cause no warning, newest first. Absent until spec.pair was first seen. */
+  readonly settledConsents?: readonly string[];
   /** The version and image to use if the spec names none. Latched at creation. */
   readonly version?: string;
   readonly image?: string;

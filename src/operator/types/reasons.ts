@@ -121,6 +121,7 @@ export const reasons = {
 
     AuthBlocked: { on: problem, runbook: "auth-blocked" },
     CertificateExpires: { on: problem, runbook: "certificate-expires", severity: "Warning" },
+    ConsentUnmatched: { on: problem, runbook: "consent-unmatched", severity: "Warning" },
     HashMismatch: { on: problem, runbook: "hash-mismatch", severity: "Critical" },
     MemberBehind: { on: problem, runbook: "member-behind" },
     MemberEvicted: { on: problem, runbook: "member-evicted" },

@@ -15,6 +15,7 @@ import {
 } from "../../types/index.ts";
 import { accessProblem } from "./access.ts";
 import { availability } from "./availability.ts";
+import { unmatchedConsent } from "./consents.ts";
 import { lastMessage, withCause } from "./degraded.ts";
 import {
   type Facts,
@@ -90,6 +91,7 @@ const otherChecks: readonly Check[] = [
   standbyRoomProblem,
   nobodyServes,
   stepFieldProblem,
+  unmatchedConsent,
   superseded,
   concentration,
 ];

@@ -22,6 +22,7 @@ import type { Observed, ObservedMember } from "../observe/types.ts";
 import { cannotAsk } from "./access.ts";
 import { columns } from "./columns.ts";
 import { problemsAndConditions } from "./conditions.ts";
+import { settledConsents } from "./consents.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "./facts.ts";
 import { importStatus } from "./import/phases.ts";
 import { behindSince } from "./members/behind.ts";
@@ -110,6 +111,7 @@ export function buildStatus(
     ...(handover === undefined ? {} : { handover }),
     ...importStatus(f, input.plan),
     ...tlsStatus(f),
+    ...settledConsents(f),
     ...columns(f, input.plan),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.takesVolumes || deletesVolumes(f.cluster) ? "Delete" : "Retain",
