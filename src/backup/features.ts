@@ -29,6 +29,8 @@ export const features = {
   turns: "0.14",
   /** `reopen --only-void`. */
   voiding: "0.14",
+  /** `newest --before-lineage`. */
+  earlier: "0.14",
 } as const;
 
 /** Images that call themselves 0.1.0 list no features. They refuse a request with one of these texts. */

@@ -216,6 +216,8 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {
   readonly kind: "newest";
   readonly pair?: PairQuestion;
+  /** Asks only for what the name had before this lineage. */
+  readonly beforeLineage?: string;
 }
 
 interface VerifyOptions {

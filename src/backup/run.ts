@@ -57,6 +57,12 @@ export async function runJob(
           options.pair,
           job,
         );
+      if (options.beforeLineage !== undefined)
+        return (await import("./look-up/earlier.ts")).findEarlier(
+          options,
+          options.beforeLineage,
+          job,
+        );
       return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;

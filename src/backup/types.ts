@@ -266,6 +266,13 @@ export interface JobReport {
   readonly handover?: HandoverResult;
   /** Set by `newest` if it has proven that nothing is stored for the cluster. */
   readonly empty?: true;
+  /** Set by `newest --before-lineage` if it has found data. Either `history` or `key` chooses that. */
+  readonly earlier?: {
+    readonly history?: string;
+    readonly key?: string;
+    readonly revision: number;
+    readonly time: string;
+  };
   /** Set by `newest --other-side` if the cluster is to be the standby of that side. */
   readonly follows?: true;
   /** Set by `newest --other-side`: the highest turn when it chose the data. */

@@ -89,7 +89,7 @@ function aboutRefusal(
   const other = lines.findLast((it) => own !== undefined && it !== own && it.backups.length > 0);
   return (
     `A restore would now refuse to choose. ${candidates} ` +
-    "Give each cluster a name or a prefix of its own, and delete the backups that you do not need." +
+    "If this cluster started empty by mistake, restore the earlier data. Otherwise give each cluster a name or a prefix of its own." +
     (other === undefined ? "" : ` ${howToDelete(written, other, other.backups)}`)
   );
 }

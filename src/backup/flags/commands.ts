@@ -236,6 +236,7 @@ export const backupCommands = {
       ...choiceFlags,
       lineage,
       ...["--other-side=NS/NAME", "--keep=own|other", "--may-begin"].map(pairFlag),
+      flag("--before-lineage=ID", "", { hidden: true }),
       ...storageFlags,
     ],
   },

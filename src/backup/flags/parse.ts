@@ -105,6 +105,7 @@ function commandOptions(
         ...choiceOf(flags),
         ...optional("target", archiveTargetOf(flags, env)),
         ...optional("pair", pairQuestionOf(flags)),
+        ...optional("beforeLineage", flags.get("before-lineage")),
       };
     case "verify": {
       const verify = flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum";
