@@ -1645,6 +1645,31 @@ spec:
                 seed: {type: string, description: "The member that formed the cluster."}
                 bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
+                emptyStart:
+                  description: Set if the cluster found no data and started empty, until it is restored from another cluster's backup.
+                  type: object
+                  properties:
+                    time: {type: string, description: "When it started. Absent if an older operator started it, and EarlierDataFound is then only a Warning."}
+                    lookedIn: {type: string, description: The folder that had nothing.}
+                    searches:
+                      description: The searches for earlier data in the other folders that the source and the schedules name.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        properties:
+                          uri: {type: string, description: The folder.}
+                          time: {type: string, description: When the search ended.}
+                          digest: {type: string, description: Identifies the settings of its Job.}
+                          result: {type: string, description: "Nothing, Found, Failed or ImageTooOld."}
+                          earlier:
+                            description: The data that was found.
+                            type: object
+                            properties:
+                              history: {type: string, description: The archived history that has it.}
+                              key: {type: string, description: The backup that has it.}
+                              revision: {type: integer, format: int64, description: Its last revision.}
+                              time: {type: string, description: The time of that state.}
                 role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
                 backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
                 settledConsents:

@@ -1705,6 +1705,8 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Problem, type: string, jsonPath: '.status.problems[0].reason'}
         - {name: Quota%, type: integer, priority: 1, jsonPath: .status.quota.usedPercent}
+        - {name: Role, type: string, jsonPath: .status.role}
+        - {name: Backups, type: string, jsonPath: .status.backups}
       schema:
         openAPIV3Schema:
           type: object
@@ -3310,6 +3312,38 @@ spec:
                 seed: {type: string, description: "The member that formed the cluster."}
                 bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
+                emptyStart:
+                  description: Set if the cluster found no data and started empty, until it is restored from another cluster's backup.
+                  type: object
+                  properties:
+                    time: {type: string, description: "When it started. Absent if an older operator started it, and EarlierDataFound is then only a Warning."}
+                    lookedIn: {type: string, description: The folder that had nothing.}
+                    searches:
+                      description: The searches for earlier data in the other folders that the source and the schedules name.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        properties:
+                          uri: {type: string, description: The folder.}
+                          time: {type: string, description: When the search ended.}
+                          digest: {type: string, description: Identifies the settings of its Job.}
+                          result: {type: string, description: "Nothing, Found, Failed or ImageTooOld."}
+                          earlier:
+                            description: The data that was found.
+                            type: object
+                            properties:
+                              history: {type: string, description: The archived history that has it.}
+                              key: {type: string, description: The backup that has it.}
+                              revision: {type: integer, format: int64, description: Its last revision.}
+                              time: {type: string, description: The time of that state.}
+                role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
+                backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
+                settledConsents:
+                  description: The last values of spec.pair.consent that have matched here, or that may be meant for other members. They cause no warning.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items: {type: string}
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}
@@ -3507,7 +3541,7 @@ spec:
                     number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
                     scope: {type: string, description: "The other side and the storage for which the number counts."}
                     confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
-                    forced: {type: boolean, description: "The members serve by a consent, and claim once the storage answers."}
+                    forcedAt: {type: string, format: date-time, description: "Since when the members serve by a consent. They claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object

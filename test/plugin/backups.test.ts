@@ -5,8 +5,16 @@ import { test } from "node:test";
 import { parseOptions } from "../../rigs/backup-options.ts";
 import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
 import { createClock } from "../../src/io/index.ts";
+import { storageUri } from "../../src/operator/cluster/objects/index.ts";
+import { restoreFlags } from "../../src/operator/cluster/plan/empty-start/problem.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
-import type { EtcdBackup, EtcdRestore, Job, KubeObject } from "../../src/operator/types/index.ts";
+import type {
+  EtcdBackup,
+  EtcdCluster,
+  EtcdRestore,
+  Job,
+  KubeObject,
+} from "../../src/operator/types/index.ts";
 import { inFlagTerms } from "../../src/plugin/backups/restore.ts";
 import { runPlugin } from "../../src/plugin/index.ts";
 
@@ -319,5 +327,47 @@ test("a missing private key is asked for by its flag", () => {
     "Create a new EtcdRestore with spec.encryption.identitySecretRef.",
   ]) {
     assert.deepEqual(inFlagTerms(message).match(/\S*identity\S*/g), ["--identity=SECRET."]);
+  }
+});
+
+test("the restore that EarlierDataFound prints has the whole storage, the key and the identity", async () => {
+  const secret = { name: "secret" };
+  const common = {
+    endpoint: "https://store.test",
+    credentialsSecretRef: secret,
+    caSecretRef: secret,
+  };
+  const settings = {
+    encryption: { identitySecretRef: { ...secret, key: "k" } },
+    job: { serviceAccountName: "reader" },
+  };
+  const target = cluster("orders") as EtcdCluster;
+  const objects = [target, object("Secret", "secret"), object("PersistentVolumeClaim", "c")];
+  const key = `old/orders/${file}`;
+  for (const storage of [
+    { s3: { bucket: "b", region: "r", forcePathStyle: true, ...common } },
+    { gcs: { bucket: "b", ...common } },
+    { azure: { container: "c", storageAccount: "account", ...common } },
+    { pvc: { claimName: "c" } },
+  ]) {
+    const folder = {
+      uri: storageUri(storage, "old/orders"),
+      storage,
+      cluster: "old/orders",
+      settings,
+    };
+    for (const [choice, source] of [
+      [{ key }, { location: { ...storage, key } }],
+      [{ history: "h" }, { location: { ...storage, cluster: "old/orders" }, history: "h" }],
+    ]) {
+      const flags = restoreFlags(target, folder, { ...choice, revision: 7, time: "" });
+      const { request } = await quoin(`restore orders ${flags.join(" ")}`, { objects });
+      assert.deepEqual(request?.spec, {
+        mode: "InPlace",
+        clusterRef: { name: "orders" },
+        source,
+        ...settings,
+      });
+    }
   }
 });

@@ -26,7 +26,7 @@
         runbook: '{{ reReplaceAll "([a-z])([A-Z])" "$1-$2" $labels.reason | toLower }}.md'
     - alert: QuoinClusterAtRisk
       expr: |-
-        max by (namespace, name, reason) (quoin_cluster_problem{reason=~"QuorumAtRisk|TooManyLostVolumes|HashMismatch"}) == 1
+        max by (namespace, name, reason) (quoin_cluster_problem{reason=~"QuorumAtRisk|TooManyLostVolumes|HashMismatch"} or quoin_cluster_problem{reason="EarlierDataFound", severity="Critical"}) == 1
           unless on (namespace, name) quoin_cluster_hibernated == 1
       for: 1m
       labels: {severity: critical}

@@ -56,7 +56,12 @@ function losesServices({
 }
 
 /** They came in one release. Every status has `backups`, so its absence shows that all may be dropped. */
-const besideBackups = { backups: undefined, role: undefined, settledConsents: undefined };
+const besideBackups = {
+  backups: undefined,
+  role: undefined,
+  emptyStart: undefined,
+  settledConsents: undefined,
+};
 
 /** An older definition drops some fields, so their absence alone causes a write only with the figures. */
 export function isStoredAs(
@@ -84,7 +89,8 @@ export async function droppedFields(
 ): Promise<string[]> {
   // The volumes keep past restores too, so those fields never have to hold up a recovery.
   // Without ancestors, retention only keeps more backups. Without `turn`, a side never closes by itself.
-  const { restores: _r, failedRestores: _f, ancestors: _a, turn, ...needed } = set;
+  // Without `emptyStart`, no earlier data is searched for.
+  const { restores: _r, failedRestores: _f, ancestors: _a, emptyStart: _e, turn, ...needed } = set;
   const others = Object.keys(withLatch({}, needed));
   // A latch of nothing else would be repeated without end.
   const fields = others.length === 0 && turn ? ["turn"] : others;

@@ -12,6 +12,7 @@ import type { AuthSpec, AuthStatus } from "./auth.ts";
 import type { JobSettings, PodMarks } from "./backup.ts";
 import type { Condition } from "./conditions.ts";
 import type { FinalBackupStatus, LastBackupSpec } from "./deletion.ts";
+import type { EmptyStart } from "./empty-start.ts";
 import type { AbandonedWrites, ClusterHandover, Demotion, HandoverSpec } from "./handover.ts";
 import type { BootstrapImport, ImportStatus } from "./import.ts";
 import type {
@@ -251,6 +252,7 @@ export interface EtcdClusterStatus {
   readonly bootstrapped?: boolean;
   /** Identifies the spec.bootstrap.restore whose storage had nothing, so that it started empty. */
   readonly startedEmpty?: string;
+  readonly emptyStart?: EmptyStart;
   /** These two are only for the columns of `kubectl get`. */
   readonly role?: "Primary" | "Standby" | "Closed" | "Superseded";
   readonly backups?: string;

@@ -9,6 +9,7 @@ export * from "./conditions.ts";
 export * from "./confinement.ts";
 export * from "./deletion.ts";
 export * from "./dropped-fields.ts";
+export * from "./empty-start.ts";
 export * from "./handover.ts";
 export * from "./import.ts";
 export * from "./life.ts";

@@ -10,7 +10,7 @@ import {
   scheduleProblems,
 } from "../../operator/types/index.ts";
 import { describeImport } from "../import/advice.ts";
-import { describeArchive, describeStandby } from "./archive.ts";
+import { describeArchive, describeStandby, row } from "./archive.ts";
 import { describeAbandoned, describeHandover, describePair } from "./handover.ts";
 import { describeProblems } from "./problems.ts";
 import { age, ago, indent, size, table } from "./table.ts";
@@ -88,6 +88,7 @@ function summary({ metadata, spec, status }: EtcdCluster, nowMs: number): string
     tls(metadata.name, status) +
     volumes(spec, status) +
     quota(status) +
+    emptyStart(status) +
     conditions(status, nowMs)
   );
 }
@@ -111,6 +112,14 @@ function volumes({ storage }: EtcdCluster["spec"], status: EtcdCluster["status"]
   const isAsked = storage.retentionPolicy?.whenDeleted !== "Delete";
   if (!isAsked || status?.whenDeleted !== "Delete") return "";
   return `  ${"Volumes".padEnd(12)} STILL DELETED with the cluster, although the spec says Retain\n`;
+}
+
+function emptyStart(status: EtcdCluster["status"]): string {
+  if (status?.emptyStart === undefined) return "";
+  const { time, lookedIn, searches = [] } = status.emptyStart;
+  const start = time === undefined ? "empty" : `empty at ${time}, because ${lookedIn} had nothing`;
+  const later = searches.map((it) => row("Searched", `${it.uri} for earlier data: ${it.result}`));
+  return row("Started", start) + later.join("");
 }
 
 function quota(status: EtcdCluster["status"]): string {

@@ -21,6 +21,7 @@ import {
   causeSick,
   claimJobName,
   clientServiceName,
+  earlierJobName,
   hasTls,
   labelCluster,
   labelDetached,
@@ -183,18 +184,19 @@ export async function observe(
 async function observeStorageJobs(
   cluster: EtcdCluster,
   c: ObserveContext,
-): Promise<Pick<Observed, "lookUpJob" | "claimJob">> {
+): Promise<Pick<Observed, "lookUpJob" | "claimJob" | "earlierJob">> {
   const { metadata, spec, status = {} } = cluster;
-  const ofPair = async (name: string): Promise<Observed["claimJob"]> => {
-    if ((spec.pair ?? status.pair ?? status.turn) === undefined) return undefined;
+  const ifPresent = async (name: string): Promise<Observed["claimJob"]> => {
     const job = await orUndefined(c.reader.get(resources.jobs, metadata.namespace, name, c.signal));
     return job && (await observeLookUp(cluster, c, name));
   };
-  const [lookUpJob, claimJob] = await Promise.all([
+  const ofPair = (name: string) => (spec.pair ?? status.pair ?? status.turn) && ifPresent(name);
+  const [lookUpJob, claimJob, earlierJob] = await Promise.all([
     status.clusterID === undefined ? observeLookUp(cluster, c) : ofPair(lookUpJobName(cluster)),
     ofPair(claimJobName(cluster)),
+    status.emptyStart && ifPresent(earlierJobName(cluster)),
   ]);
-  return { lookUpJob, claimJob };
+  return { lookUpJob, claimJob, earlierJob };
 }
 
 /** Reads the log of the Job that restores a backup or follows an archive. */

@@ -342,6 +342,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Read until the cluster has formed. */
   readonly lookUpJob?: ObservedLookUp | undefined;
   readonly claimJob?: ObservedLookUp | undefined;
+  readonly earlierJob?: ObservedLookUp | undefined;
   /** All schedules of the cluster, by name. */
   readonly schedules?: readonly EtcdBackupSchedule[];
   /** HashKV by member, all at one revision. Read only at the end of a transition, and in an import. */

@@ -8,6 +8,7 @@ import type { Observed } from "../observe/types.ts";
 import { awaitAuth, refused } from "./access.ts";
 import { overrideWarning } from "./apply.ts";
 import { baseObjects, conflicts } from "./base.ts";
+import { searchEarlier } from "./empty-start/search.ts";
 import { type Facts, gatherFacts, isHealthy, stopPlan, waitPlan } from "./facts.ts";
 import { checkImport, removePeerCheck } from "./import/check.ts";
 import { importLearner } from "./import/follow.ts";
@@ -138,6 +139,7 @@ const completion = [
   surplusServices,
   returnLeader,
   switchTls,
+  searchEarlier,
 ];
 
 /** Runs `minor` whenever the others have no step. So no wait delays it, and no refusal of its step blocks a repair. */

@@ -17,6 +17,7 @@ import { accessProblem } from "./access.ts";
 import { availability } from "./availability.ts";
 import { unmatchedConsent } from "./consents.ts";
 import { lastMessage, withCause } from "./degraded.ts";
+import { earlierDataProblem } from "./empty-start/problem.ts";
 import {
   type Facts,
   hasCorruptAlarm,
@@ -123,6 +124,8 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const isUnexplained = !found.some(endsReady);
   const problems = ranked([
     ...found,
+    // It explains no wait, so it must not count for `isUnexplained`.
+    earlierDataProblem(f),
     ...undecided(f, plan, isUnexplained),
     isUnexplained ? noProgress(f, plan) : undefined,
   ]);
@@ -150,7 +153,9 @@ function lastProblems(f: Facts): readonly ClusterProblem[] {
 
 /** An election hides every fact, and a restart those of its member. Their problems stay until they can be judged again. */
 function undecided(f: Facts, plan: Plan, isUnexplained: boolean): ClusterProblem[] {
-  const last = lastProblems(f).filter((it) => !hasReason(it, "QuorumLost", "NoProgress"));
+  const last = lastProblems(f).filter(
+    (it) => !hasReason(it, "QuorumLost", "NoProgress", "EarlierDataFound"),
+  );
   if (isBriefSilence(f)) return last;
   const isRestarting = plan.reason === "WaitingForMembers" && !f.voters.every(isHealthy);
   return isRestarting && isUnexplained ? last.filter(endsReady) : [];

@@ -23,6 +23,7 @@ import { cannotAsk } from "./access.ts";
 import { columns } from "./columns.ts";
 import { problemsAndConditions } from "./conditions.ts";
 import { settledConsents } from "./consents.ts";
+import { emptyStartOf } from "./empty-start/record.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "./facts.ts";
 import { importStatus } from "./import/phases.ts";
 import { behindSince } from "./members/behind.ts";
@@ -72,6 +73,7 @@ export function buildStatus(
     waitingSince: _waiting,
     standby: _standby,
     role: _role,
+    emptyStart: _empty,
     ...kept
   } = old;
   const services = serviceStatuses(f);
@@ -84,6 +86,7 @@ export function buildStatus(
   const { progress } = input.plan;
   const standby = standbyStatus(f);
   const handover = handoverStatus(f);
+  const emptyStart = emptyStartOf(f);
   const quota = quotaStatus(f, input.freshFigures);
   const tolerated = toleratedStorage(f, input.freshFigures);
   return {
@@ -109,6 +112,7 @@ export function buildStatus(
     ...(since === undefined ? {} : { waitingSince: since }),
     ...(standby === undefined ? {} : { standby }),
     ...(handover === undefined ? {} : { handover }),
+    ...(emptyStart === undefined ? {} : { emptyStart }),
     ...importStatus(f, input.plan),
     ...tlsStatus(f),
     ...settledConsents(f),

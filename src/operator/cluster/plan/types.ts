@@ -26,6 +26,7 @@ type Latched = Pick<
   | "seed"
   | "clusterID"
   | "startedEmpty"
+  | "emptyStart"
   | "version"
   | "image"
   | "upgradeImage"

@@ -38,6 +38,9 @@ export interface BackupSearch extends StorageReader {
 /** Has the UID, so that the Job of an earlier object of the same name is never read. */
 export const lookUpJobName = ({ metadata }: KubeObject): string => `look-up-${metadata.uid}`;
 
+/** The look-up of a cluster that has started empty. */
+export const earlierJobName = ({ metadata }: KubeObject): string => `earlier-${metadata.uid}`;
+
 /** How long a restore in place waits for its look-up. */
 export const lookUpMsMax = 300_000;
 

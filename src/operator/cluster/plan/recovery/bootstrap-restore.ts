@@ -29,6 +29,7 @@ import {
   storageUri,
 } from "../../objects/index.ts";
 import { lastMessage } from "../degraded.ts";
+import { emptyStartIn } from "../empty-start/record.ts";
 import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
 import { markUsed } from "../switchover/close.ts";
 import { onceClaimed } from "../turns/gate.ts";
@@ -174,7 +175,8 @@ function searchStorage(f: Facts, restore: BootstrapRestore, search: BackupSearch
     restore.ifNoBackup === "StartEmpty" &&
     !hasTarget(restore.source)
   ) {
-    const set = { transition: undefined, startedEmpty: bootstrapRequest(restore) };
+    const emptyStart = emptyStartIn(f, search.storage, restore.source.location?.cluster);
+    const set = { transition: undefined, startedEmpty: bootstrapRequest(restore), emptyStart };
     const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
     const plan = stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
     const warning = warningOf(f.observed.lookUpJob?.report);

@@ -16,6 +16,7 @@ import {
   repairRemedy,
 } from "../../../types/index.ts";
 import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
+import { emptyStartIn } from "../empty-start/record.ts";
 import { type Facts, stepPlan, stopPlan } from "../facts.ts";
 import type { PairIntent } from "../intent/types.ts";
 import {
@@ -107,7 +108,8 @@ export function pairStart(f: Facts): Plan | undefined {
     });
   }
   if (result.kind !== "empty") return awaitLookUp(f, job, { ...result, ...withAdvice(f, result) });
-  const step = { kind: "latch", set: { transition: undefined } } as const;
+  const emptyStart = emptyStartIn(f, schedule.spec.destination);
+  const step = { kind: "latch", set: { transition: undefined, emptyStart } } as const;
   const why = "the storage has nothing of either side, so this side begins";
   return withStart(stepPlan(step, "Bootstrapping", why), { start: "New", ...seen });
 }

@@ -13,6 +13,7 @@ const forgotten = [
   "ancestors",
   "bootstrapped",
   "startedEmpty",
+  "emptyStart",
   "import",
   "incident",
   "hibernation",

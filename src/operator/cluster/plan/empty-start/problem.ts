@@ -1,0 +1,88 @@
+/** Reports earlier data beside a cluster that has started empty, with the command that restores it. */
+
+import { storageOf } from "../../../../backup/index.ts";
+import { shellWord } from "../../../../lib/text/printable.ts";
+import {
+  annotationAcceptEmptyStart,
+  type BackupDestination,
+  type EarlierSearch,
+  type EtcdCluster,
+  type FoundProblem,
+  isClosed,
+  isHibernatedOrWaking,
+  sideOf,
+} from "../../../types/index.ts";
+import { storageUri } from "../../objects/index.ts";
+import type { Facts } from "../facts.ts";
+import { rivalTurn } from "../turns/lost.ts";
+import { foldersToSearch, type SearchedFolder } from "./record.ts";
+import { lastSearch } from "./search.ts";
+
+type EarlierData = NonNullable<EarlierSearch["earlier"]>;
+type RestoreFlags = Readonly<Record<string, string | boolean | undefined>>;
+
+export function earlierDataProblem(f: Facts): FoundProblem | undefined {
+  const [found] = foldersToSearch(f)
+    .flatMap((folder) => {
+      const { earlier } = lastSearch(f, folder) ?? {};
+      return earlier ? { folder, earlier } : [];
+    })
+    .sort((a, b) => b.earlier.revision - a.earlier.revision);
+  // Once another side has taken this one's place, the remedy is to follow that side.
+  if (found === undefined || isClosed(f.cluster) || rivalTurn(f) !== undefined) return undefined;
+  const { folder, earlier } = found;
+  const { namespace, name } = f.cluster.metadata;
+  const accept = `kubectl -n ${namespace} annotate --overwrite etcdcluster ${name} ${annotationAcceptEmptyStart}=${f.status.lineage}`;
+  const flags = restoreFlags(f.cluster, folder, earlier).map(shellWord).join(" ");
+  const first = isHibernatedOrWaking(f.cluster) ? "wake the cluster and " : "";
+  return {
+    reason: "EarlierDataFound",
+    severity: f.status.emptyStart?.time === undefined ? "Warning" : "Critical",
+    message:
+      `this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. ` +
+      `To go on without it, run ${accept} instead of a restore. ` +
+      `To bring it back in place of all writes since the empty start, ${first}run kubectl quoin -n ${namespace} restore ${name} ${flags}`,
+  };
+}
+
+/** They name a history or a key, because a plain restore refuses to choose once the empty cluster has stored too. */
+export function restoreFlags(
+  cluster: EtcdCluster,
+  folder: SearchedFolder,
+  { history, key }: EarlierData,
+): string[] {
+  const { schedule, storage, settings } = folder;
+  const ownKeys = settings.encryption?.identitySecretRef;
+  // A schedule may have only public keys.
+  const keys = ownKeys ?? cluster.spec.bootstrap?.restore?.encryption?.identitySecretRef;
+  const identity = keys && [keys.name, keys.key].filter(Boolean).join("/");
+  const source: RestoreFlags =
+    schedule !== undefined && history !== undefined
+      ? { schedule, identity: ownKeys ? undefined : identity }
+      : {
+          storage: storageUri(storage, key ?? folder.cluster),
+          "source-cluster": history && folder.cluster !== sideOf(cluster) && folder.cluster,
+          ...accessFlags(storage),
+          identity,
+          "service-account": settings.job?.serviceAccountName,
+        };
+  return Object.entries<RestoreFlags[string]>({ ...source, history, "in-place": true })
+    .filter(([, value]) => value)
+    .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
+}
+
+function accessFlags(storage: BackupDestination): RestoreFlags {
+  const { s3, gcs, azure } = storage;
+  const kind = (["s3", "gcs", "azure"] as const).find((it) => storage[it] !== undefined);
+  if (kind === undefined) return {};
+  const { credentialsSecret, caSecret } = storageOf(storage);
+  return {
+    [`${kind}-endpoint`]: storage[kind]?.endpoint,
+    [`${kind}-credentials`]: credentialsSecret,
+    [`${kind}-ca`]: caSecret,
+    "s3-region": s3?.region,
+    "s3-force-path-style": s3?.forcePathStyle,
+    "gcs-gke-environment": gcs?.gkeEnvironment,
+    "azure-inherit-from-azure-ad": azure?.inheritFromAzureAD,
+  };
+}

@@ -1,0 +1,63 @@
+/** Records an empty start, and lists where earlier data may be. See src/operator/cluster/DESIGN.md#empty-starts. */
+
+import {
+  annotationAcceptEmptyStart,
+  type BackupDestination,
+  type EmptyStart,
+  type RestoreSettings,
+  sideOf,
+} from "../../../types/index.ts";
+import { storageUri } from "../../objects/index.ts";
+import type { Facts } from "../facts.ts";
+
+/** The folder of one cluster name, and the settings with which a restore reads it. */
+export interface SearchedFolder {
+  readonly uri: string;
+  readonly storage: BackupDestination;
+  /** `<namespace>/<name>`. */
+  readonly cluster: string;
+  readonly settings: Pick<RestoreSettings, "encryption" | "job">;
+  readonly schedule?: string;
+}
+
+/** For the latch that follows a look-up without a result. */
+export const emptyStartIn = (
+  f: Facts,
+  storage: BackupDestination,
+  cluster = sideOf(f.cluster),
+): EmptyStart => ({
+  time: f.context.now,
+  lookedIn: storageUri(storage, cluster),
+});
+
+/** For status. A restore of the cluster's own backup adds no ancestor, so it does not end the record. */
+export function emptyStartOf({ status, intent }: Facts): EmptyStart | undefined {
+  if (status.ancestors?.length || status.import !== undefined) return undefined;
+  if (status.clusterID !== undefined && status.emptyStart !== undefined) return status.emptyStart;
+  const isNewSide = status.pair?.start === "New" && (intent.restore ?? intent.import) === undefined;
+  return isNewSide || status.startedEmpty !== undefined ? (status.emptyStart ?? {}) : undefined;
+}
+
+/** None unless the stored status has the record, because an older definition would drop every result. */
+export function foldersToSearch(f: Facts): SearchedFolder[] {
+  const { emptyStart, lineage } = f.status;
+  const isAccepted = f.cluster.metadata.annotations?.[annotationAcceptEmptyStart] === lineage;
+  if (emptyStart === undefined || emptyStartOf(f) === undefined || isAccepted) return [];
+  const ofSchedules = (f.observed.schedules ?? []).map(({ metadata, spec }) => ({
+    storage: spec.destination,
+    cluster: sideOf(f.cluster),
+    settings: spec,
+    schedule: metadata.name,
+  }));
+  return [...ofSchedules, ...sourceFolder(f)]
+    .map((it) => ({ ...it, uri: storageUri(it.storage, it.cluster) }))
+    .filter(({ uri }, at, all) => all.findIndex((it) => it.uri === uri) === at)
+    .filter(({ uri }) => uri !== emptyStart.lookedIn);
+}
+
+function sourceFolder(f: Facts): Omit<SearchedFolder, "uri">[] {
+  const settings = f.cluster.spec.bootstrap?.restore;
+  if (settings?.source.location === undefined || settings.standby !== undefined) return [];
+  const { key, lineage: _, cluster = sideOf(f.cluster), ...storage } = settings.source.location;
+  return key === undefined ? [{ storage, cluster, settings }] : [];
+}
