@@ -1,4 +1,5 @@
 /** What a person can do about a problem, as a value. See src/operator/cluster/DESIGN.md#remedies. */
+import { shellWord } from "../../lib/text/printable.ts";
 
 /** Work outside Quoin. */
 export type RepairName =
@@ -13,11 +14,11 @@ export type RepairName =
 type Step =
   /** By the path of the field in this EtcdCluster. null removes it. */
   | { readonly kind: "Edit"; readonly set: Readonly<Record<string, string | boolean | null>> }
-  /** The arguments of `kubectl quoin`. None needs quotes. */
+  /** The arguments of `kubectl quoin`. */
   | { readonly kind: "Command"; readonly args: readonly string[] }
   | { readonly kind: "Repair"; readonly repair: RepairName; readonly text: string };
 
-/** `loses` completes "this loses". It is set whenever the step can lose writes or backups. */
+/** `loses` names the writes or backups that the step can lose. */
 export type Remedy = Step & { readonly loses?: string | undefined };
 
 /** A message, and the remedies that it names. */
@@ -50,7 +51,7 @@ export function commandRemedy(
 
 function stepText(step: Step): string {
   if (step.kind === "Repair") return step.text;
-  if (step.kind === "Command") return `run kubectl quoin ${step.args.join(" ")}`;
+  if (step.kind === "Command") return `run kubectl quoin ${step.args.map(shellWord).join(" ")}`;
   const fields = Object.entries(step.set);
   // YAML would read some IDs as numbers.
   const shown = (value: string | boolean): string =>
@@ -62,9 +63,14 @@ function stepText(step: Step): string {
   return [...(set.length > 0 ? [`set ${set.join(" and ")}`] : []), ...removed].join(" and ");
 }
 
-/** An instruction that begins in lower case. */
-export const remedyText = (remedy: Remedy): string =>
-  remedy.loses ? `${stepText(remedy)} (this loses ${remedy.loses})` : stepText(remedy);
+/** A command comes last, so that it can be copied. */
+export function remedyText(remedy: Remedy): string {
+  const text = stepText(remedy);
+  if (remedy.loses === undefined) return text;
+  return remedy.kind === "Edit"
+    ? `${text} (this loses ${remedy.loses})`
+    : `accept the loss of ${remedy.loses}, and ${text}`;
+}
 
 type Part = string | number | undefined | Remedy | Advice;
 

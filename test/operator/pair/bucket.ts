@@ -158,8 +158,8 @@ export class Surroundings {
     return bucket;
   }
 
-  /** Eight characters that neither side has had. */
+  /** Eight characters. Neither side has had the first six, which name an incident. */
   uniqueName(): string {
-    return String(10_000_000 + ++this.#names);
+    return `${100_000 + ++this.#names}00`;
   }
 }

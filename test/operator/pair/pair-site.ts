@@ -184,6 +184,8 @@ export class PairSite extends Site {
             report: { state: "Failing", problem: "The storage does not answer." },
           },
         }),
+      // Only the advice on a lost quorum needs them. They would also start the search for earlier data.
+      schedules: this.hasSchedule && !seen.live ? [this.schedule] : [],
       lookUpJob: aged(this.lookUpJob),
       claimJob: aged(this.claimJob),
     };

@@ -38,23 +38,22 @@ run
   latch clusterToken=token43 clusterID=c2 seed=a-m44 joining=- removing=- replacing=- incident=- transition=Restore/Growing
   apply Service a-client
   volume data-a-m2 detach
-  delete Job a-m44-init
-  latch transition=Restore/Completed
   latch restores={} transition=Restore/Restoring
-  create PersistentVolumeClaim data-a-m96
-  create Job a-m96-init
-  volume data-a-m96 joinOrder a-m96=http://a-m96-0.a-peer.ns.svc:2380
+  create PersistentVolumeClaim data-a-m90
+  create Job a-m90-init
+  delete Job a-m44-init
+  volume data-a-m90 joinOrder a-m90=http://a-m90-0.a-peer.ns.svc:2380
   latch transition=Restore/Validating
   apply PodDisruptionBudget a minAvailable=2
-  apply StatefulSet a-m96
+  apply StatefulSet a-m90
   latch transition=Restore/Switching
   apply PodDisruptionBudget a minAvailable=1
   delete StatefulSet a-m44
-  latch clusterToken=token95 clusterID=c3 seed=a-m96 joining=- removing=- replacing=- incident=- transition=Restore/Growing
+  latch clusterToken=token89 clusterID=c3 seed=a-m90 joining=- removing=- replacing=- incident=- transition=Restore/Growing
   apply Service a-client
   volume data-a-m44 detach
-  delete Job a-m96-init
+  delete Job a-m90-init
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
-  = members a-m96*
+  = members a-m90*
   = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups

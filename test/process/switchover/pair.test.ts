@@ -355,3 +355,20 @@ test("the release before claims ignores them, and its takeover counts as a turn"
     assert.equal(await pair.verdict(here), "follows");
   }
 });
+
+test("a handover is voided without members, but only where the cluster has archived", async () => {
+  await using pair = new Pair(await startCluster(1));
+  const { first } = pair;
+  await pair.store(first, "k1");
+  const clusterId = (await first.client.kv.get("k1")).header?.clusterId.toString(16);
+  await pair.switchOver(first, "taken");
+  const end = async (id: string, cluster = clusterId): Promise<string | undefined> => {
+    const flags = [...first.flags, `--id=${id}`, `--cluster-id=${cluster}`, "--only-void"];
+    const { reason, handover } = await reportOf(pair.job("reopen", ...flags));
+    return reason ?? handover?.outcome;
+  };
+  assert.deepEqual(
+    [await end("taken"), await end("open", "1"), await end("open")],
+    ["Taken", "ArtifactMissing", "Voided"],
+  );
+});

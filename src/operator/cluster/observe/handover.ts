@@ -37,7 +37,6 @@ export async function observeHandover(
 ): Promise<ObservedHandover> {
   const { handover, demotion, seed, clusterID } = cluster.status ?? {};
   const schedules = all.filter(({ spec }) => spec.continuous);
-  const plainSchedules = all.filter(({ spec }) => !spec.continuous);
   const job = handover && (await observeJob(cluster, c));
   const isAdopting = cluster.spec.pair !== undefined && (seed ?? clusterID) === undefined;
   const isNeeded =
@@ -46,7 +45,6 @@ export async function observeHandover(
   const record = isNeeded ? await readRecord(present, endpoints, c) : undefined;
   return {
     schedules,
-    plainSchedules,
     ...job,
     record,
     ...(demotion && (await observeDemotion(cluster, c))),

@@ -364,8 +364,6 @@ export interface ObservedNodes {
 export interface ObservedHandover {
   /** The cluster's schedules that have spec.continuous. */
   readonly schedules: readonly EtcdBackupSchedule[];
-  /** Those without it. */
-  readonly plainSchedules?: readonly EtcdBackupSchedule[];
   readonly job?: ObservedLookUp | undefined;
   /** The last status in the log of the Job's present run. */
   readonly logged?: HandoverStatus | undefined;

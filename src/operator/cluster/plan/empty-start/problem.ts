@@ -1,15 +1,18 @@
 /** Reports earlier data beside a cluster that has started empty, with the command that restores it. */
 
 import { storageOf } from "../../../../backup/index.ts";
-import { shellWord } from "../../../../lib/text/printable.ts";
 import {
+  advise,
   annotationAcceptEmptyStart,
   type BackupDestination,
+  commandRemedy,
   type EarlierSearch,
   type EtcdCluster,
+  editRemedy,
   type FoundProblem,
   isClosed,
-  isHibernatedOrWaking,
+  type Remedy,
+  restoreObstacle,
   sideOf,
 } from "../../../types/index.ts";
 import { storageUri } from "../../objects/index.ts";
@@ -33,16 +36,22 @@ export function earlierDataProblem(f: Facts): FoundProblem | undefined {
   const { folder, earlier } = found;
   const { namespace, name } = f.cluster.metadata;
   const accept = `kubectl -n ${namespace} annotate --overwrite etcdcluster ${name} ${annotationAcceptEmptyStart}=${f.status.lineage}`;
-  const flags = restoreFlags(f.cluster, folder, earlier).map(shellWord).join(" ");
-  const first = isHibernatedOrWaking(f.cluster) ? "wake the cluster and " : "";
+  const command = ["restore", ...restoreFlags(f.cluster, folder, earlier)];
+  const restore = commandRemedy(sideOf(f.cluster), command, "all writes since the empty start");
+  const first = firstStep(f);
   return {
     reason: "EarlierDataFound",
     severity: f.status.emptyStart?.time === undefined ? "Warning" : "Critical",
-    message:
-      `this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. ` +
-      `To go on without it, run ${accept} instead of a restore. ` +
-      `To bring it back in place of all writes since the empty start, ${first}run kubectl quoin -n ${namespace} restore ${name} ${flags}`,
+    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. To go on without it, run ${accept} instead of a restore. To bring it back, ${first ? advise`first ${first}` : restore}`,
   };
+}
+
+/** What has to happen before a restore in place is accepted. */
+function firstStep({ cluster, intent, status }: Facts): Remedy | string | undefined {
+  const obstacle = restoreObstacle(cluster);
+  if (obstacle === "Hibernated") return editRemedy({ "spec.hibernation.enabled": false });
+  if (obstacle === "Handover") return intent.advice.toReopen;
+  return obstacle && `wait for ${status.transition?.request ?? "the present work"}`;
 }
 
 /** They name a history or a key, because a plain restore refuses to choose once the empty cluster has stored too. */

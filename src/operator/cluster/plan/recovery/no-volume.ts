@@ -59,15 +59,14 @@ const newestMs = ({ status }: EtcdBackupSchedule): number =>
   );
 
 function comeBack(f: Facts): Advice | Remedy {
-  const { schedules = [], plainSchedules = [] } = f.observed.handover ?? {};
+  const { schedules = [] } = f.observed;
   const ofPair = turnSchedule(f);
   const { restore, phases = [] } = f.status.transition ?? {};
   // After a takeover or a promotion, this side's own backups are those of an earlier turn.
   const sinceMs = restore?.standby ? Date.parse(phases[0]?.completionTime ?? "") : 0;
   if (ofPair !== undefined && newestMs(ofPair) <= sinceMs)
     return advise`to begin again with the newest data of either side, ${beginAgain(f)}`;
-  const schedule =
-    ofPair ?? [...schedules, ...plainSchedules].sort((a, b) => newestMs(b) - newestMs(a))[0];
+  const schedule = ofPair ?? schedules.toSorted((a, b) => newestMs(b) - newestMs(a))[0];
   if (schedule === undefined)
     return repairRemedy("FindBackup", "restore a backup with an EtcdRestore", unsaved);
   const flags = [`--schedule=${schedule.metadata.name}`, "--in-place"];

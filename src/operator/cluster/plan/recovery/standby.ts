@@ -153,6 +153,6 @@ const command = ({ cluster: { metadata } }: Facts): string =>
 
 function consentAdvice(f: Facts): Advice {
   const { toForce, toStayStandby } = f.intent.advice;
-  const force = commandRemedy(sideOf(f.cluster), ["promote", "--force"], "the same");
+  const force = commandRemedy(sideOf(f.cluster), ["promote", "--force"], "those writes");
   return advise`the archive of ${sourceName(f)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now, ${toForce}, or ${force}. To stay a standby, ${toStayStandby}`;
 }

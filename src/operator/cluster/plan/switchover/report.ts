@@ -102,7 +102,7 @@ export function handoverWait(f: Facts): Plan | undefined {
   const h = handoverStatus(f);
   if (h === undefined || !isHandingOver(f.cluster)) return undefined;
   const job = handoverJobName(f.cluster);
-  const detail = h.message === undefined ? "" : ` (${h.message})`;
+  const detail = h.message === undefined ? "" : advise` (${repairRemedy("MendJob", h.message)})`;
   if (isWithdrawn(f))
     return waitPlan("HandingOver", `withdrawing handover ${h.id}: waiting for Job ${job} to end`);
   if (h.phase === "Reopening")
@@ -115,8 +115,8 @@ export function handoverWait(f: Facts): Plan | undefined {
       presentJob(f) || mayClose(f)
         ? `${h.standby} ${f.intent.kind === "Pair" ? "names itself as the primary and " : ""}can take over`
         : "the members are settled and awake";
-    const message = `handover ${h.id} closes the cluster once ${what}${detail}`;
-    return { ...waitPlan("HandingOver", message), isScheduled: true };
+    const advice = advise`handover ${h.id} closes the cluster once ${what}${detail}`;
+    return { ...waitPlan("HandingOver", ""), ...advice, isScheduled: true };
   }
   const closed = `the cluster is closed at revision ${h.revision}`;
   if (h.phase === "HandedOver") {
