@@ -22,8 +22,8 @@ interface Write {
 type FindSide = (side: string) => Promise<Access>;
 
 export class PairWriter {
+  readonly prefix: string;
   readonly #find: FindSide;
-  readonly #prefix: string;
   /** In the order in which they were acknowledged. */
   readonly #writes: Write[] = [];
   readonly #lastErrors = new Map<string, unknown>();
@@ -33,13 +33,18 @@ export class PairWriter {
 
   constructor(sides: readonly string[], find: FindSide, prefix: string) {
     this.#find = find;
-    this.#prefix = prefix;
+    this.prefix = prefix;
     this.#loops = sides.map((side) => this.#keepWriting(side));
   }
 
   /** The sides in the order in which they have taken writes. */
   get turns(): string[] {
     return this.#writes.map((it) => it.side).filter((side, i, all) => side !== all[i - 1]);
+  }
+
+  /** The revisions that the side has acknowledged. */
+  revisionsOf(side: string): number[] {
+    return this.#writes.filter((it) => it.side === side).map((it) => it.revision);
   }
 
   /** Waits until the side has taken ten more writes, and resolves to the tenth's revision. */
@@ -67,7 +72,7 @@ export class PairWriter {
     const due = [...this.#writes];
     const { kvs } = await untilLasting(`a read from ${side}`, async () => {
       using client = new Client(await this.#find(side));
-      return await client.kv.get(this.#prefix, { prefix: true });
+      return await client.kv.get(this.prefix, { prefix: true });
     });
     const found = new Map(kvs.map((kv) => [Buffer.from(kv.value).toString(), kv.modRevision]));
     const missing = due.filter(({ key, revision }) => found.get(key) !== revision);
@@ -95,7 +100,7 @@ export class PairWriter {
       try {
         using client = new Client(await this.#find(side));
         while (!this.#isStopped) {
-          const key = `${this.#prefix}${this.#sent++}`;
+          const key = `${this.prefix}${this.#sent++}`;
           const { header } = await client.kv.put(key, key, { timeoutMs: putMs });
           this.#writes.push({ side, key, revision: header?.revision ?? 0 });
           await pause(pauseMs);
