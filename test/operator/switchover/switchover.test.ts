@@ -83,7 +83,7 @@ test("a closed cluster that nobody takes over from is degraded once its Job has 
   a.problem = "The standby has not taken over.";
   run(a);
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked.*reopen: true.*no cluster serves/);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked.*reopen to true.*no cluster serves/);
 });
 
 test("ten switchovers lose no write, although old fields stay in the manifests and steps are lost", () => {
@@ -163,7 +163,7 @@ test("a closed cluster is healthy, and stays closed through an election, a hiber
   const [a, b] = closedPair();
   a.edit(removed);
   run(a);
-  assert.match(a.says("Progressing"), /spec.handover .*\{id: x, standby: ns\/b, reopen: true/);
+  assert.match(a.says("Progressing"), /spec.handover.id to x .*standby to ns\/b .*reopen to true/);
   for (const site of [b, a]) run(site);
   a.sightings = new LastAnswers();
   a.nowMs += 86_400_000;

@@ -290,7 +290,7 @@ function outlook(
   if (obstacle !== undefined) return [advise`No recovery is offered, because ${obstacle}`];
   const survivor = members.find((m) => m.name === incident.survivor);
   if (survivor === undefined) {
-    return [advise`No volume is left to recover from: ${withoutVolumes(f)}`, ...promoteInstead(f)];
+    return [...promoteInstead(f), advise`No volume is left to recover from: ${withoutVolumes(f)}`];
   }
   const voters = votersOf(f, members);
   const back =
