@@ -4,6 +4,7 @@ import {
   type EtcdCluster,
   type Incident,
   isFinal,
+  isImportInTheWay,
   possibleSurvivors,
   recoveryRefusal,
   resources,
@@ -24,7 +25,7 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
     throw new UsageError("add --incident=ID: --survivor and --wait belong to a consent");
   }
   const cluster = await readCluster(line.cluster, context);
-  refuseDuringImport(cluster, "a recovery");
+  if (isImportInTheWay(cluster)) refuseDuringImport(cluster, "a recovery");
   const incident = cluster.status?.incident;
   if (incident === undefined) {
     throw new Refusal(

@@ -38,12 +38,10 @@ export async function runArchiver(
   const reader = new LogReader(store, o, members, { logger, signal, onNews });
   const successors = new SuccessorWatch();
   const turns = o.pair && new TurnWatch({ destination, ...o.pair }, o.clusterId);
-  const isOvertaken = (): boolean =>
-    turns?.hasOvertaken === true && successors.found?.cluster === o.pair?.otherSide;
   const status = (): ArchiverStatus =>
     statusOf(reader, upkeep, members.clocks, {
       unproven: unprovenOf(o, job),
-      successor: isOvertaken() ? undefined : successors.found,
+      successor: turns?.isOver(successors.found?.cluster ?? "") ? undefined : successors.found,
       turn: turns?.newest,
     });
   try {

@@ -29,8 +29,7 @@ export class TurnWatch {
   /** Both by the monotonic clock. */
   #polledAt = Number.NEGATIVE_INFINITY;
   #grewAt = Number.NEGATIVE_INFINITY;
-  /** This side has overtaken a claim of the other side, which learns that by itself. */
-  hasOvertaken = false;
+  #hasOvertaken = false;
 
   constructor(
     pair: PairStore,
@@ -47,6 +46,14 @@ export class TurnWatch {
     const now = this.#monotonicMs();
     if (this.#newest === undefined || now - this.#polledAt > freshMs) return undefined;
     return { ...this.#newest, ...(now - this.#grewAt <= freshMs && { storing: true }) };
+  }
+
+  /**
+   * Whether a promoted cluster of this name is no successor, although its log is recent. One of this side's
+   * own name is an earlier set of its members. The other side learns by itself that its claim was overtaken.
+   */
+  isOver(name: string): boolean {
+    return name === this.#pair.side || (name === this.#pair.otherSide && this.#hasOvertaken);
   }
 
   /** Runs until the signal aborts, and never rejects. */
@@ -78,7 +85,7 @@ export class TurnWatch {
     this.#tail = tail;
     this.#polledAt = now;
     const lastOfOther = turns.all.findLast((turn) => turn.side === otherSide);
-    this.hasOvertaken = newest.side === side && lastOfOther?.claim?.token !== undefined;
+    this.#hasOvertaken = newest.side === side && lastOfOther?.claim?.token !== undefined;
   }
 
   async #readTail(): Promise<LogTail> {

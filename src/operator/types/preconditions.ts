@@ -12,6 +12,11 @@ function isReplacingMembers({ status }: EtcdCluster): boolean {
   return !isFinal(phase) && phase !== "Growing";
 }
 
+/** The import of a snapshot is an ordinary cluster once it has formed, and may never get all members. */
+export const isImportInTheWay = (cluster: EtcdCluster): boolean =>
+  isImporting(cluster) &&
+  !(cluster.status?.import?.phase === "Copying" && cluster.status.clusterID !== undefined);
+
 export function restoreObstacle(
   cluster: EtcdCluster,
 ): "Hibernated" | "Standby" | "Handover" | "Import" | "Transition" | undefined {
@@ -20,7 +25,7 @@ export function restoreObstacle(
   if (isStandby(cluster)) return "Standby";
   // A restore drops the record that keeps a closed cluster from taking writes.
   if (isHandingOver(cluster)) return "Handover";
-  if (isImporting(cluster)) return "Import";
+  if (isImportInTheWay(cluster)) return "Import";
   return isReplacingMembers(cluster) ? "Transition" : undefined;
 }
 

@@ -14,6 +14,7 @@ import {
   hasReason,
   hasTarget,
   isFinal,
+  isImportInTheWay,
   type RestoreSettings,
   type RestoreSource,
   resources,
@@ -48,7 +49,7 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
     );
   }
   const target = await find(cluster, context);
-  if (target !== undefined) refuseDuringImport(target, "a restore");
+  if (target !== undefined && isImportInTheWay(target)) refuseDuringImport(target, "a restore");
   const maker = await makerOf(source, context);
   const settings = {
     source,

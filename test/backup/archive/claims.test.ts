@@ -7,6 +7,7 @@ import type { PairTurn } from "../../../src/backup/graph/index.ts";
 import { claimTurn } from "../../../src/backup/turns/claim.ts";
 import { placeOf, readTurns } from "../../../src/backup/turns/read.ts";
 import { StandbyClaims } from "../../../src/backup/turns/standby.ts";
+import { TurnWatch } from "../../../src/backup/turns/watch.ts";
 import { MemoryDestination } from "../memory-destination.ts";
 
 function sides() {
@@ -77,4 +78,16 @@ test("a takeover does not follow newer members, and its claim is void with its h
   assert.equal(await takeOver(2005), undefined);
   const { all, lastNumber } = await readTurns(shop);
   assert.deepEqual([all.at(-1)?.side, lastNumber], ["shop/a", 2]);
+});
+
+test("neither a side's own earlier promotion nor one that it has overtaken is its successor", async () => {
+  const [shop, dr] = sides();
+  const watch = new TurnWatch(shop, undefined);
+  const over = [];
+  for (const [at, pair] of [dr, shop].entries()) {
+    await claimTurn(pair, { ...after(at, `id${at}`), token: "t" }, Date.now);
+    await watch.poll();
+    over.push(["shop/a", "dr/a", "third/a"].filter((name) => watch.isOver(name)));
+  }
+  assert.deepEqual(over, [["shop/a"], ["shop/a", "dr/a"]]);
 });

@@ -15,4 +15,6 @@ for (const operation of Object.keys(operations)) {
 
 test("the status leads out of two faults during an operation", async () => {
   for (let seed = 1; seed <= 200; seed++) await playSeed(seed);
+  // The only disk left is empty, and its recovery was offered again and again.
+  await playSeed(734);
 });

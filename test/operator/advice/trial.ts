@@ -99,6 +99,9 @@ export class Trial {
   mayLoseWrites: boolean;
   /** All that a client has had acknowledged. */
   readonly #writes = new Set<string>();
+  /** What the archive had before the operation, and then at the first fault. No remedy may lose that. */
+  #archived = "";
+  #hasFault = false;
 
   constructor(operation: Operation) {
     this.#operation = operation;
@@ -119,6 +122,7 @@ export class Trial {
     if ((edit ?? begin) === undefined) return;
     await this.pair.wait(1);
     this.pair.pass(1);
+    this.#noteArchive();
     if (edit) this.#apply(edit);
     await begin?.(this.pair);
   }
@@ -157,12 +161,18 @@ export class Trial {
   async #round(): Promise<boolean> {
     const hadStep = await this.pair.round();
     const serving = [...this.pair.sites.values()].filter((site) => site.serves);
-    assert.ok(serving.length < 2 || this.#user.accepted.length > 0, "both sides take writes");
+    assert.ok(serving.length < 2 || this.#user.hasOverruled, "both sides take writes");
     for (const { data } of serving) this.#writes.add(data.writes.slice(-9));
     return hadStep;
   }
 
+  #noteArchive(): void {
+    this.#archived = this.pair.bucket.restorable.at(-1)?.writes ?? "";
+  }
+
   inject(fault: string, side: Side): void {
+    if (!this.#hasFault && !this.#operation.losesWrites) this.#noteArchive();
+    this.#hasFault = true;
     this.pair.log.push(`${side}: ${fault.toUpperCase()}`);
     faults[fault]?.(this.pair.site(side), this);
   }
@@ -211,8 +221,13 @@ export class Trial {
       this.pair.site(a).isCancelled = false;
       await this.#user.take(choose(offers) as Offer);
     }
+    const kept = this.pair.site((this.pair.site(a).cluster.spec.pair?.primary ?? a) as Side).data
+      .writes;
+    assert.ok(
+      this.#user.hasOverruled || kept.startsWith(this.#archived),
+      "archived writes are lost",
+    );
     if (this.mayLoseWrites || this.#user.accepted.length > 0) return;
-    const kept = [...this.pair.sites.values()].map(({ data }) => data.writes).join();
     assert.deepEqual(
       [...this.#writes].filter((write) => !kept.includes(write)),
       [],

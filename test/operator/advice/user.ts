@@ -37,6 +37,8 @@ export class User {
   readonly #pair: Pair;
   /** What the status has said would be lost, for the steps taken so far. */
   readonly accepted: string[] = [];
+  /** The user has let one side serve in spite of the other. */
+  hasOverruled = false;
 
   constructor(pair: Pair) {
     this.#pair = pair;
@@ -77,6 +79,7 @@ export class User {
 
   async take({ site, remedy }: Offer): Promise<void> {
     this.#pair.log.push(`${site.side}: THE USER: ${remedyText(remedy)}`);
+    this.hasOverruled ||= /force|reopen|promote/.test(remedyText(remedy));
     if (remedy.loses) this.accepted.push(remedy.loses);
     if (remedy.kind === "Edit") this.#apply(site, edited(site, remedy.set));
     else if (remedy.kind === "Command") await this.#run(remedy.args);
@@ -120,6 +123,9 @@ export class User {
         return { ...site.cluster, spec };
       },
       create: async (_kind: Resource, restore: EtcdRestore) => {
+        assert.deepEqual(restore.spec.source, {
+          scheduleRef: { name: site.schedule.metadata.name },
+        });
         assert.equal(rival({ restore, now: site.now }, site.cluster), undefined);
         restoreInPlace(site);
         assert.ok(site.request, "the advised restore finds no backup");

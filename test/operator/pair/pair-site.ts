@@ -286,7 +286,7 @@ export class PairSite extends Site {
     const heir = bucket.restorable.find(
       (it) => it.side !== side && it.origin?.clusterID === clusterID,
     );
-    const isFound = heir?.origin && !this.#watch?.turns.hasOvertaken;
+    const isFound = heir?.origin && !this.#watch?.turns.isOver(heir.side);
     this.successor = isFound ? { cluster: heir.side, revision: heir.origin.revision } : undefined;
   }
 

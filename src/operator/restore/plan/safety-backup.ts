@@ -130,6 +130,9 @@ export function silentMs(cluster: EtcdCluster, now: string): number | undefined 
   // A cluster that lacks some of its first members is not Available, although it serves.
   if (condition?.reason === "Bootstrapping" && cluster.status?.leader !== undefined)
     return undefined;
+  // Its reason becomes QuorumLost, with a time of its own, if the silence lasts.
+  const { seed, clusterID } = cluster.status ?? {};
+  if (condition?.reason === "Bootstrapping" && seed && clusterID) return 0;
   const sinceMs = Date.parse(condition?.lastTransitionTime ?? "");
   return Number.isNaN(sinceMs) ? Number.POSITIVE_INFINITY : Date.parse(now) - sinceMs;
 }

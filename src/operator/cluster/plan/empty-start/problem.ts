@@ -35,14 +35,14 @@ export function earlierDataProblem(f: Facts): FoundProblem | undefined {
   if (found === undefined || isClosed(f.cluster) || rivalTurn(f) !== undefined) return undefined;
   const { folder, earlier } = found;
   const { namespace, name } = f.cluster.metadata;
-  const accept = `kubectl -n ${namespace} annotate --overwrite etcdcluster ${name} ${annotationAcceptEmptyStart}=${f.status.lineage}`;
+  const accept = `kubectl -n ${namespace} annotate etcdcluster ${name} ${annotationAcceptEmptyStart}=${f.status.lineage} --overwrite`;
   const command = ["restore", ...restoreFlags(f.cluster, folder, earlier)];
   const restore = commandRemedy(sideOf(f.cluster), command, "all writes since the empty start");
   const first = firstStep(f);
   return {
     reason: "EarlierDataFound",
     severity: f.status.emptyStart?.time === undefined ? "Warning" : "Critical",
-    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. To go on without it, run ${accept} instead of a restore. To bring it back, ${first ? advise`first ${first}` : restore}`,
+    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. Only if you need none of it, run ${accept}. To bring it back, ${first ? advise`first ${first}` : restore}`,
   };
 }
 

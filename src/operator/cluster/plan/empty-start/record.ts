@@ -20,6 +20,12 @@ export interface SearchedFolder {
   readonly schedule?: string;
 }
 
+/** Two servers may have a bucket of one name. */
+function folderName(storage: BackupDestination, cluster: string): string {
+  const { endpoint } = storage.s3 ?? storage.gcs ?? storage.azure ?? {};
+  return storageUri(storage, cluster) + (endpoint ? ` at ${endpoint}` : "");
+}
+
 /** For the latch that follows a look-up without a result. */
 export const emptyStartIn = (
   f: Facts,
@@ -27,7 +33,7 @@ export const emptyStartIn = (
   cluster = sideOf(f.cluster),
 ): EmptyStart => ({
   time: f.context.now,
-  lookedIn: storageUri(storage, cluster),
+  lookedIn: folderName(storage, cluster),
 });
 
 /** For status. A restore of the cluster's own backup adds no ancestor, so it does not end the record. */
@@ -50,7 +56,7 @@ export function foldersToSearch(f: Facts): SearchedFolder[] {
     schedule: metadata.name,
   }));
   return [...ofSchedules, ...sourceFolder(f)]
-    .map((it) => ({ ...it, uri: storageUri(it.storage, it.cluster) }))
+    .map((it) => ({ ...it, uri: folderName(it.storage, it.cluster) }))
     .filter(({ uri }, at, all) => all.findIndex((it) => it.uri === uri) === at)
     .filter(({ uri }) => uri !== emptyStart.lookedIn);
 }

@@ -263,7 +263,10 @@ function foundVolumes(f: Facts): Plan {
   ];
   const { restore, import: imported } = f.intent;
   const alone = restore ? "restore the backup" : imported ? "import anew" : "start empty";
-  const fresh = f.intent.kind === "Pair" ? "take the pair's data from the storage" : alone;
+  const fresh =
+    f.intent.kind === "Pair"
+      ? "take the pair's data from the storage without the writes that were not archived"
+      : alone;
   const adopt = tokens.size === 0 ? "" : "Adopt (run the cluster they hold) or ";
   return stopPlan(
     "VolumesFound",

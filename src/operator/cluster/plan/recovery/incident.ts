@@ -272,10 +272,17 @@ export function incidentAdvice(f: Facts, incident: Incident): Advice {
       : "Nothing is known to be destroyed",
     ...(answering.length > 0 ? [`Answering: ${listed(answering, since)}`] : []),
     ...(may.length > 0 ? [`May be alive: ${listed(may, since)}`] : []),
+    ...endedHandover(f, since),
     ...outlook(f, incident, members.length - destroyed.length, may.length > 0),
   ];
   // No final full stop, because the last part is a command to copy.
   return joinAdvice(parts, ". ");
+}
+
+/** Whoever recovers or restores must know whether a standby serves. */
+function endedHandover({ status: { handover: h } }: Facts, since: string): string[] {
+  const isOfIncident = h?.phase === "Withdrawn" && Date.parse(h.since) >= Date.parse(since);
+  return isOfIncident ? [`Handover ${h.id} was ${h.message}`] : [];
 }
 
 /** What can be done: wait, consent, or restore. */
@@ -292,6 +299,12 @@ function outlook(
   if (survivor === undefined) {
     return [...promoteInstead(f), advise`No volume is left to recover from: ${withoutVolumes(f)}`];
   }
+  // A member that was joining may have an empty disk, and the same recovery would then fail again and again.
+  const { kind, phase, message } = f.status.transition ?? {};
+  if (kind === "Recovery" && phase === "Failed" && !survivor.lastLogIndex)
+    return [
+      advise`No log is known on ${survivor.name}, and the last recovery has failed (${message}). Unless you have mended that cause: ${withoutVolumes(f)}`,
+    ];
   const voters = votersOf(f, members);
   const back =
     voters.filter((m) => m.state !== "Destroyed").length >= quorum(voters.length)

@@ -21,6 +21,8 @@ const unsaved = "the writes that no backup has";
 
 /** Completes "No volume is left to recover from: ". */
 export function withoutVolumes(f: Facts): Advice {
+  if (f.cluster.spec.paused)
+    return advise`to restore a backup, first ${editRemedy({ "spec.paused": null })}`;
   const obstacle = restoreObstacle(f.cluster);
   if (obstacle === "Handover") return endHandover(f);
   if (obstacle !== undefined)
@@ -29,10 +31,11 @@ export function withoutVolumes(f: Facts): Advice {
 }
 
 /** One sentence, for a side whose standby may be the quicker way back. */
-export function promoteInstead({ intent, cluster }: Facts): Advice[] {
-  if (intent.kind !== "Pair" || isHandedOver(cluster)) return [];
+export function promoteInstead(f: Facts): Advice[] {
+  const { intent, cluster } = f;
+  if (intent.kind !== "Pair" || isHandedOver(cluster) || lacksOwnBase(f)) return [];
   const promote = commandRemedy(intent.otherSide, ["promote"], "the writes that were not archived");
-  return [advise`If ${intent.otherSide} is the standby, it can serve instead: ${promote}`];
+  return [advise`If ${intent.otherSide} is the standby, it can take this side's place: ${promote}`];
 }
 
 function endHandover(f: Facts): Advice {
@@ -41,7 +44,7 @@ function endHandover(f: Facts): Advice {
   if (isHandedOver(f.cluster)) return advise`${standby} has taken over, with all writes`;
   if (standby === undefined && f.intent.kind === "Pair") return advise`${beginAgain(f)}`;
   if (!isVoiding(f))
-    return advise`to restore a backup here, first take handover ${id} back: ${toReopen}`;
+    return advise`to restore a backup here, first take handover ${id} back: ${toReopen.loses && `make sure that ${standby} neither serves nor takes over, and `}${toReopen}`;
   const { report, stuck } = presentJob(f) ?? {};
   const voiding = `a restore has to wait until the storage shows the end of handover ${id}`;
   if (presentJob(f) !== undefined && (report ?? stuck) === undefined) return advise`${voiding}`;
@@ -58,13 +61,21 @@ const newestMs = ({ status }: EtcdBackupSchedule): number =>
     Date.parse(status?.lastVerifiedTime ?? "") || 0,
   );
 
+/** After a takeover or a promotion, a side's backups may still be those of an earlier turn. In doubt it is true. */
+function lacksOwnBase(f: Facts): boolean {
+  const schedule = turnSchedule(f);
+  if (schedule === undefined) return false;
+  if (f.status.pair?.start !== "Standby") return newestMs(schedule) === 0;
+  // A later restore or recovery has replaced the record of the takeover.
+  const { restore, phases: [first] = [] } = f.status.transition ?? {};
+  const since = restore?.standby ? first?.completionTime : first?.startTime;
+  return !(newestMs(schedule) > Date.parse(since ?? ""));
+}
+
 function comeBack(f: Facts): Advice | Remedy {
   const { schedules = [] } = f.observed;
   const ofPair = turnSchedule(f);
-  const { restore, phases = [] } = f.status.transition ?? {};
-  // After a takeover or a promotion, this side's own backups are those of an earlier turn.
-  const sinceMs = restore?.standby ? Date.parse(phases[0]?.completionTime ?? "") : 0;
-  if (ofPair !== undefined && newestMs(ofPair) <= sinceMs)
+  if (lacksOwnBase(f))
     return advise`to begin again with the newest data of either side, ${beginAgain(f)}`;
   const schedule = ofPair ?? schedules.toSorted((a, b) => newestMs(b) - newestMs(a))[0];
   if (schedule === undefined)

@@ -74,7 +74,13 @@ function takeRequest(f: Facts): Plan | undefined {
   const { revision, ...what } = asked;
   const expected =
     revision === undefined ? {} : { revision: revision + revisionBump(what.restore) };
-  return beginTransition(f, { kind: "Restore", ...what, expected });
+  const hasMismatch = f.status.problems?.some(({ reason }) => reason === "HashMismatch");
+  const warning =
+    "HashKV differs between the present members, which go on serving if this restore fails";
+  return withWarning(
+    beginTransition(f, { kind: "Restore", ...what, expected }),
+    hasMismatch ? warning : undefined,
+  );
 }
 
 /** Whether the present incarnation still serves and is managed during this transition. */

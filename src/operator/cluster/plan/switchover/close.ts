@@ -26,6 +26,8 @@ import type { LatchSet, Plan } from "../types.ts";
 
 /** The definition has the same limit. */
 const usedMax = 100;
+/** How long a consent to reopen waits for a Job that would void the handover, and gets no pod. */
+const stuckMsMax = 60_000;
 
 export const markUsed = ({ status }: Facts, id: string): LatchSet => ({
   usedHandovers: [...new Set([id, ...(status.usedHandovers ?? [])])].slice(0, usedMax),
@@ -128,14 +130,21 @@ export function isVoiding(f: Facts): boolean {
 function followVoiding(f: Facts): Plan | undefined {
   const h = f.status.handover;
   if (h === undefined) return undefined;
-  const { report, stuck } = presentJob(f) ?? {};
+  const { report, stuck, idleMs = 0 } = presentJob(f) ?? {};
   const result = report?.handover;
-  const hasTried = (report ?? stuck) !== undefined || handoverSchedule(f) === undefined;
+  const hasTried =
+    (report && !hasReason(report, "Interrupted")) ||
+    (stuck && idleMs > stuckMsMax) ||
+    handoverSchedule(f) === undefined;
   const isForced = h.phase === "Reopening" && !h.ifVoided;
   if (result?.outcome === "Voided" || (isForced && hasTried)) {
     const { revision: _r, stored: _s, ...open } = h;
-    const how = result?.outcome === "Voided" ? "voided in the storage" : "given up by consent";
-    return enter(f, { ...open, phase: "Withdrawn" }, `${how}, because the quorum is lost`);
+    const risk = result ? "has taken over" : "may still take over";
+    const how =
+      result?.outcome === "Voided"
+        ? "voided in the storage, because the quorum is lost"
+        : `given up by consent, but ${h.standby} ${risk}. Stop that cluster before this one serves`;
+    return enter(f, { ...open, phase: "Withdrawn" }, how);
   }
   if (result === undefined) return undefined;
   const taken = { ...h, phase: "HandedOver", stored: true, revision: result.revision } as const;

@@ -72,7 +72,7 @@ export function superseded(f: Facts): Problem<"SuccessorFound"> | undefined {
       : "has taken its place, and is not known to have any of its writes";
   const steps = f.status.demotion
     ? "move the clients"
-    : advise`move the clients, then ${follow}, or delete this cluster`;
+    : advise`move the clients, then ${follow}${f.intent.kind === "Pair" ? "" : ", or delete this cluster"}`;
   const advice = advise`${steps}: ${successor.cluster} ${how}`;
   return { reason: "SuccessorFound", ...advice };
 }

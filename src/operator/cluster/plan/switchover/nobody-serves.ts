@@ -1,9 +1,17 @@
 /** Reports a switchover whose pause does not end. See src/operator/cluster/DESIGN.md#handovers. */
 
-import { type Advice, advise, type Problem, repairRemedy } from "../../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  commandRemedy,
+  type Problem,
+  repairRemedy,
+  sideOf,
+  usedTakeOver,
+} from "../../../types/index.ts";
 import { forQuota } from "../../objects/index.ts";
 import { type Facts, msSince } from "../facts.ts";
-import { msInPhase } from "../recovery/phases.ts";
+import { following, msInPhase } from "../recovery/phases.ts";
 import { withoutStorage } from "./report.ts";
 
 /** Each side's part of a takeover needs seconds. */
@@ -29,7 +37,20 @@ function onSuccessor(f: Facts): Advice | undefined {
   return advise`${repairRemedy("RunPod", `get ${t.seed} to serve`)}, or ${f.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source: that has closed for handover ${id}, which this cluster has taken`;
 }
 
+/** The seed has lost its volume after the takeover, and a new one cannot take that handover again. In a pair, the source reports it. */
+function afterLostTakeover(f: Facts): Advice | undefined {
+  const { usedHandovers: [last] = [], abandoned } = f.status;
+  const hasTaken = last?.startsWith(usedTakeOver("")) && abandoned === undefined;
+  if (f.intent.kind === "Pair" || !following(f) || !hasTaken || f.intent.promote) return undefined;
+  const promote = commandRemedy(
+    sideOf(f.cluster),
+    ["promote", "--force"],
+    "any writes since the source has closed",
+  );
+  return advise`this standby had taken over, and has lost that volume. Unless the source was reopened, ${promote}`;
+}
+
 export function nobodyServes(f: Facts): Problem | undefined {
-  const advice = onSource(f) ?? onSuccessor(f);
+  const advice = onSource(f) ?? onSuccessor(f) ?? afterLostTakeover(f);
   return advice && { reason: "NobodyServes", ...advice };
 }

@@ -1,6 +1,5 @@
 /** Gives up a side's members, so that it begins again from the storage. */
 
-import { possibleSurvivors } from "../../../types/index.ts";
 import { seedJobName } from "../../objects/index.ts";
 import { deleteStep, type Facts, stepPlan } from "../facts.ts";
 import { stopAll } from "../members/hibernation.ts";
@@ -66,6 +65,8 @@ export function startOver(f: Facts): Plan | undefined {
   );
 }
 
-/** A side of a pair that has no volume left has nothing to give up, so `follow` needs no successor. */
+/** A side of a pair that has no known log left has nothing to give up, so `follow` needs no successor. */
 export const mayBeginAgain = ({ intent, status: { incident } }: Facts): boolean =>
-  intent.kind === "Pair" && incident !== undefined && possibleSurvivors(incident).length === 0;
+  intent.kind === "Pair" &&
+  incident !== undefined &&
+  incident.members.every((m) => m.state === "Destroyed" || !m.lastLogIndex);

@@ -1,0 +1,97 @@
+// Tests advice for cases that the enumerated faults do not reach.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { silentMs } from "../../../src/operator/restore/plan/safety-backup.ts";
+import { type EtcdCluster, restoreObstacle } from "../../../src/operator/types/index.ts";
+import { harm } from "../losses.ts";
+import { sides } from "../pair/bucket.ts";
+import { loseQuorum, recover } from "../pair/disasters.ts";
+import { manifest, Pair } from "../pair/pair.ts";
+import type { PairSite } from "../pair/pair-site.ts";
+import { standbySpec } from "../switchover/site.ts";
+import { User } from "./user.ts";
+
+const [a, b] = sides;
+
+function loseAll(site: PairSite): void {
+  for (const member of [...site.volumes.keys()]) harm(site, member, "volume-gone");
+}
+
+async function handingOver(): Promise<Pair> {
+  const pair = new Pair();
+  pair.apply(a, {});
+  pair.apply(b, standbySpec({ takeOver: "h" }));
+  await pair.settle();
+  pair.apply(a, { handover: { id: "h", standby: b } });
+  return pair;
+}
+
+test("a lost source without spec.pair says that its standby has taken over, before any restore", async () => {
+  const pair = await handingOver();
+  await pair.until(() => pair.bucket.answers[a].size > 0);
+  await pair.settle([a]);
+  loseAll(pair.site(a));
+  await pair.wait(30);
+  assert.match(pair.site(a).says("Degraded"), /make sure that ns\/b neither serves/);
+  pair.apply(a, { handover: { id: "h", standby: b, reopen: true } });
+  await pair.settle();
+  assert.match(pair.site(a).says("Degraded"), /ns\/b has taken over.*--in-place$/);
+});
+
+test("a standby without spec.pair that loses its volume after the takeover is led to a promotion", async () => {
+  const pair = await handingOver();
+  await pair.until(() => pair.site(b).cluster.status?.transition?.phase === "Validating");
+  loseAll(pair.site(b));
+  await pair.wait(30);
+  assert.match(pair.site(b).says("Degraded"), /^True NobodyServes.* promote b --force$/);
+});
+
+test("a side without a base of its present turn is not advised to restore an earlier one", async () => {
+  const pair = new Pair();
+  for (const side of sides) pair.apply(side, { replicas: 3, ...manifest(a) });
+  await pair.wait(10);
+  pair.sync(b);
+  await pair.wait(10);
+  const site = pair.site(a);
+  site.slow.add("archiver");
+  pair.sync(a);
+  await pair.wait(10);
+  loseQuorum(site);
+  await pair.wait(30);
+  assert.ok(recover(pair, site));
+  await pair.until(() => site.cluster.status?.transition?.phase === "Validating");
+  loseAll(site);
+  await pair.wait(30);
+  assert.ok(pair.advised(a, "follow"), pair.report);
+  assert.doesNotMatch(site.says("Degraded"), /kubectl quoin/);
+});
+
+test("a paused cluster without volumes is first told to go on", async () => {
+  const pair = new Pair();
+  pair.apply(a, {});
+  await pair.settle();
+  loseAll(pair.site(a));
+  await pair.wait(30);
+  pair.apply(a, { paused: true });
+  const user = new User(pair);
+  for (const kind of ["Edit", "Command"]) {
+    await pair.settle();
+    const [offer] = user.offers();
+    assert.equal(offer?.remedy.kind, kind);
+    await user.take(offer);
+  }
+  await pair.settle();
+  assert.ok(pair.site(a).serves);
+});
+
+test("a cluster that lacks some first members can be restored, and one missed answer costs no safety backup", async () => {
+  const pair = new Pair();
+  pair.apply(a, { replicas: 3 });
+  const site = Object.assign(pair.site(a), { podsMax: 1 });
+  await pair.wait(600);
+  const { leader: _, ...status } = site.cluster.status ?? {};
+  assert.equal(silentMs({ ...site.cluster, status }, site.now), 0);
+  const copying = { ...site.cluster, status: { ...status, import: { phase: "Copying" } } };
+  assert.equal(restoreObstacle(copying as EtcdCluster), undefined);
+});
