@@ -17,6 +17,7 @@ import {
   type DestinationOptions,
   openDestination,
 } from "../../../src/backup/storage/destination.ts";
+import { claimTurn } from "../../../src/backup/turns/claim.ts";
 import type { Destination } from "../../../src/backup/types.ts";
 import { addressMistakes } from "./address-mistakes.ts";
 import { destinationContract, failsAs, get, listed, put, sha256 } from "./contract.ts";
@@ -267,6 +268,22 @@ test("a server without conditional writes, and one that asks to slow down, are w
     assert.equal(refused.conditions, 2);
     assert(refused.hurried >= 2);
     destination.close();
+
+    // A pair takes turns there too. Only claims that are made at once can both win.
+    const shop = { destination, side: "shop/pair", otherSide: "dr/pair" };
+    const dr = { destination, side: "dr/pair", otherSide: "shop/pair" };
+    const turnAfter = async (last: number, pair: typeof shop) => {
+      const { isHeld, claimed } = await claimTurn(
+        pair,
+        { id: pair.side, bump: 0, mayFollow: ({ number }) => number <= last },
+        Date.now,
+      );
+      return isHeld ? claimed.number : "refused";
+    };
+    assert.equal(await turnAfter(0, shop), 1);
+    assert.equal(await turnAfter(0, dr), "refused");
+    assert.equal(await turnAfter(1, dr), 2);
+    assert.equal(await turnAfter(0, shop), "refused");
   } finally {
     strict.closeAllConnections();
     strict.close();
