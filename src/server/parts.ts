@@ -321,7 +321,7 @@ function createSnapshots(
   applier: Applier,
   kept: { readonly keptLog: KeptLog; readonly holds: Holds },
 ): Snapshots {
-  const { wal, snapshotter, snapDir, engineDir, boot } = parts.booted;
+  const { wal, snapshotter, snapDir, engineDir, markerIndex } = parts.booted;
   return new Snapshots({
     options: parts.options,
     ports: parts.ports,
@@ -334,7 +334,7 @@ function createSnapshots(
     applier,
     askPeer: parts.askPeer,
     ...kept,
-    base: boot.base.index,
+    base: markerIndex,
     firstIndex: () => node.status().firstIndex,
     commitIndex: () => node.commitIndex,
   });

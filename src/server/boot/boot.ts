@@ -21,6 +21,7 @@ import { heldHistories, pastWithHolds, storeHolds } from "../archive/holds.ts";
 import { BootError } from "../errors.ts";
 import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
+import { defaultLogBytes } from "../raft/raft-node.ts";
 import { isLarge } from "../snapshots/index-checkpoints.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
 import { type LoadedIndex, loadIndex } from "../snapshots/load-index.ts";
@@ -42,6 +43,8 @@ export interface Booted {
   /** The checkpoint of the key index that was used, if any. */
   readonly checkpoint: Omit<LoadedIndex, "history"> | undefined;
   readonly boot: BootState;
+  /** The index of the log's marker. Raft's log in memory may begin later. */
+  readonly markerIndex: number;
   /** The histories for which the log is kept. */
   readonly histories: readonly string[];
   /** The histories that the data descends from, nearest first. */
@@ -86,7 +89,11 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
   const { wal, contents: found } = await Wal.open(
-    { ...walOptions(p), readsOldEntries: histories.length > 0 },
+    {
+      ...walOptions(p),
+      readsOldEntries: histories.length > 0,
+      appliedBytes: o.raftLogBytes ?? defaultLogBytes,
+    },
     walDir,
     (valid) => chooseMarker(valid, reached, snapshotter, snapDir),
     reached,
@@ -167,6 +174,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     engineDir: engine.dir,
     checkpoint: loaded && { revision: loaded.revision, replayed: loaded.replayed },
     boot: bootState,
+    markerIndex: contents.snapshot.index,
     histories,
     past,
     remotes,
@@ -262,12 +270,12 @@ function refuseMismatch(contents: WalContents, backend: Backend, dataDir: string
 /** Builds Raft's initial state from a log and an engine that match. */
 function raftBoot(contents: WalContents, backend: Backend): BootState {
   const { appliedIndex, confState } = backend.meta;
-  const { snapshot, entries, hardState } = contents;
+  const { base, entries, hardState } = contents;
   return {
     // If the applied index is higher than this commit index, Raft raises it in its first Ready.
     hardState,
     confState: confState ?? emptyBoot.confState,
-    base: { index: snapshot.index, term: snapshot.term },
+    base: { index: base.index, term: base.term },
     entries,
     applied: appliedIndex,
   };

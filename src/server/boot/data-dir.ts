@@ -130,7 +130,7 @@ async function read(dataDir: string, p: DataDirPorts): Promise<DataDir> {
         "engine lost data; choose another survivor",
     );
   };
-  const { contents: log } = await readLog(disk, walDir, choose, applied);
+  const { contents: log } = await readLog(disk, walDir, choose, applied, { appliedBytes: 0 });
   const { snapshot, entries } = log;
   const end = entries.at(-1) ?? snapshot;
   const from = received === undefined ? applied : snapshot.index;

@@ -141,7 +141,8 @@ async function readEtcdLog(o: FolderPaths, disk: Disk, applied: Index): Promise<
     // A view would retain a whole read of the file.
     return { ...entry, data: isReplayed(entry) ? new Uint8Array(entry.data) : emptyBytes };
   };
-  return (await readLog(disk, walDirOf(o), (valid) => newest(o, valid), applied, shrink)).contents;
+  return (await readLog(disk, walDirOf(o), (valid) => newest(o, valid), applied, { shrink }))
+    .contents;
 }
 
 /** Whether the members or the v2 store depend on the entry. */

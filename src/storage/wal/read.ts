@@ -1,6 +1,6 @@
 // Replays the WAL at startup into entries, hard state and snapshot markers.
 
-import type { Entry, HardState } from "../../core/raft/types.ts";
+import type { Entry, HardState, LogPosition } from "../../core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../core/types.ts";
 import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
@@ -17,7 +17,16 @@ import {
   type WalSnapshot,
 } from "./types.ts";
 
-type Shrink = (entry: Entry) => Entry;
+/** What a reader saves memory on. */
+interface ReadLimits {
+  /** Gives what to keep of each entry. */
+  readonly shrink?: (entry: Entry) => Entry;
+  /** Of the entries below `reached`, only about this many bytes are kept. Default: all above the marker. */
+  readonly appliedBytes?: number | undefined;
+}
+
+/** Entries are dropped in batches, because each drop moves the others. */
+const dropShare = 1 / 8;
 
 /** The result of `readLog`. */
 interface ReadLog {
@@ -33,18 +42,17 @@ interface ReadLog {
 /**
  * Reads the whole log without changing it. Rejects with WalError. To save memory, entries below the
  * newest marker at or before `reached` are dropped, so `choose` must not pick an older marker.
- * `shrink` gives what to keep of each entry.
  */
 export async function readLog(
   disk: Disk,
   dir: string,
   choose: ChooseSnapshot,
   reached: number = 0,
-  shrink: Shrink = (entry) => entry,
+  limits: ReadLimits = {},
 ): Promise<ReadLog> {
   const segments = await listSegments(disk, dir);
   checkSequence(dir, segments);
-  const log = new Log((segments[0] as SegmentName).firstIndex, reached, shrink);
+  const log = new Log((segments[0] as SegmentName).firstIndex, reached, limits);
   const end = await scanLog(disk, dir, segments, (type, data, bad, place) =>
     log.take(type, data, bad, place),
   );
@@ -88,14 +96,21 @@ class Log {
   /** Entries #base + 1, #base + 2, ... */
   #entries: Entry[] = [];
   #base: number;
+  /** The log is whole above this index. Entries from here to #base were dropped to save memory. */
+  #wholeAbove: number;
+  /** The last of those. */
+  #dropped: LogPosition | undefined;
+  /** The bytes that were read since the last drop. */
+  #newBytes = 0;
   readonly #reached: number;
-  readonly #shrink: Shrink;
+  readonly #limits: ReadLimits;
 
   /** `firstIndex` is that of the oldest segment. Earlier entries were released. */
-  constructor(firstIndex: number, reached: number, shrink: Shrink) {
+  constructor(firstIndex: number, reached: number, limits: ReadLimits) {
     this.#base = Math.max(0, firstIndex - 1);
+    this.#wholeAbove = this.#base;
     this.#reached = reached;
-    this.#shrink = shrink;
+    this.#limits = limits;
     this.positions = new EntryPositions(
       this.#base as Index,
       this.#base === 0 ? (0 as Term) : undefined,
@@ -150,13 +165,14 @@ class Log {
       const what = `no marker for the snapshot at index ${snapshot.index}, term ${snapshot.term}`;
       throw new WalError("snapshot", dir, -1, what, replaceMemberAdvice);
     }
-    const base = this.#base;
-    if (base > snapshot.index) {
-      const what = `entries ${snapshot.index + 1} to ${base} are missing`;
+    if (this.#wholeAbove > snapshot.index) {
+      const what = `entries ${snapshot.index + 1} to ${this.#wholeAbove} are missing`;
       throw new WalError("hole", dir, -1, what, replaceMemberAdvice);
     }
-    const entries = this.#entries.slice(snapshot.index - base);
-    return { metadata, hardState: this.#hardState, entries, snapshot: marker };
+    const dropped = this.#dropped;
+    const base = dropped !== undefined && dropped.index > marker.index ? dropped : marker;
+    const entries = this.#entries.slice(base.index - this.#base);
+    return { metadata, hardState: this.#hardState, base, entries, snapshot: marker };
   }
 
   #takeMetadata(metadata: WalMetadata, bad: (what: string) => WalError): void {
@@ -174,15 +190,40 @@ class Log {
   #takeEntry(entry: Entry, bad: (what: string) => WalError): void {
     const place = entry.index - 1 - this.#base;
     if (place < 0) {
-      this.#entries = [];
-      this.#base = entry.index - 1;
+      this.#restartAbove(entry.index - 1, []);
     } else if (place > this.#entries.length) {
       throw bad(`entry ${entry.index} follows entry ${this.#base + this.#entries.length}`);
     } else {
       this.#entries.length = place;
     }
-    this.#entries.push(this.#shrink(entry));
+    const { shrink, appliedBytes = Number.POSITIVE_INFINITY } = this.#limits;
+    this.#entries.push(shrink?.(entry) ?? entry);
     this.lastIndex = entry.index;
+    this.#newBytes += entry.data.byteLength;
+    if (this.#newBytes > dropShare * appliedBytes) this.#dropApplied(appliedBytes);
+  }
+
+  /** An entry below `reached` may still be replaced by a later record, unless it is committed. */
+  #dropApplied(keptBytes: number): void {
+    this.#newBytes = 0;
+    const entries = this.#entries;
+    let count = Math.min(this.#reached, this.#hardState.commit, this.lastIndex) - 1 - this.#base;
+    for (let bytes = 0; count > 0; count--) {
+      bytes += (entries[count - 1] as Entry).data.byteLength;
+      if (bytes > keptBytes) break;
+    }
+    if (count <= 0) return;
+    const { index, term } = entries[count - 1] as Entry;
+    this.#dropped = { index, term };
+    this.#base = index;
+    entries.splice(0, count);
+  }
+
+  #restartAbove(index: number, entries: Entry[]): void {
+    this.#entries = entries;
+    this.#base = index;
+    this.#wholeAbove = index;
+    this.#dropped = undefined;
   }
 
   /**
@@ -197,13 +238,11 @@ class Log {
     if (this.#entries[place]?.term === marker.term) {
       // Drop entries only for a marker that is already committed. Any other may turn out invalid.
       if (marker.index <= Math.min(this.#reached, this.#hardState.commit)) {
-        this.#entries.splice(0, place + 1);
-        this.#base = marker.index;
+        this.#restartAbove(marker.index, this.#entries.slice(place + 1));
       }
       return;
     }
-    this.#entries = [];
-    this.#base = marker.index;
+    this.#restartAbove(marker.index, []);
     this.#received = marker.index;
     this.positions.restart(marker.index, marker.term);
   }

@@ -1,6 +1,6 @@
 // Options, contents and errors of the WAL.
 
-import type { ConfState, Entry, HardState } from "../../core/raft/types.ts";
+import type { ConfState, Entry, HardState, LogPosition } from "../../core/raft/types.ts";
 import type { ClusterId, Index, MemberId, Term } from "../../core/types.ts";
 import type { Disk, Faults, Logger } from "../../ports/index.ts";
 
@@ -33,6 +33,8 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** Makes the entries that `open` finds readable too, also those below the marker. */
   readonly readsOldEntries?: boolean;
+  /** Of the entries that the engine has applied, `open` returns only about this many bytes. */
+  readonly appliedBytes?: number;
 }
 
 /** What a log held when it was opened. */
@@ -40,7 +42,9 @@ export interface WalContents {
   readonly metadata: WalMetadata;
   /** The last one saved; all zero when there was none. */
   readonly hardState: HardState;
-  /** Entries above the chosen snapshot, without holes; later ones replaced earlier ones. */
+  /** What precedes `entries`: the chosen snapshot, or the last applied entry that was left out. */
+  readonly base: LogPosition;
+  /** Without holes; later ones replaced earlier ones. The one at the applied index is never left out. */
   readonly entries: Entry[];
   /** The snapshot that was chosen; index 0 for a log read from its beginning. */
   readonly snapshot: WalSnapshot;

@@ -158,8 +158,8 @@ export class Wal {
     choose: ChooseSnapshot,
     reached: Index = 0 as Index,
   ): Promise<{ wal: Wal; contents: WalContents }> {
-    const { disk, logger } = options;
-    const log = await readLog(disk, dir, choose, reached);
+    const { disk, logger, appliedBytes } = options;
+    const log = await readLog(disk, dir, choose, reached, { appliedBytes });
     const last = log.segments[log.segments.length - 1] as SegmentName;
     const path = `${dir}/${last.name}`;
     if (log.end.torn !== undefined) {
@@ -174,7 +174,7 @@ export class Wal {
       at: log.end.offset,
       crc: log.end.crc,
       lastIndex: log.lastIndex,
-      terms: new Terms(log.contents.snapshot, log.contents.entries),
+      terms: new Terms(log.contents.base, log.contents.entries),
       hardState: log.contents.hardState,
       positions: options.readsOldEntries === true ? log.positions : undefined,
     };
@@ -267,7 +267,7 @@ export class Wal {
     return this.#positions.first;
   }
 
-  /** The term of an entry. It is known for all entries from the newest marker on. */
+  /** The term of an entry. It is known from the newest marker on, but not below the `base` of `open`. */
   termAt(index: Index): Term | undefined {
     return this.#terms.at(index);
   }

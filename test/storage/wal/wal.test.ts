@@ -198,6 +198,34 @@ test("Wal.open finds the same above the newest marker when it is told how far th
   }
 });
 
+test("Wal.open keeps only the given bytes of applied entries, and all that may still change", async () => {
+  const { disk, wal } = await fresh(3_000);
+  const padded = (index: number, term: number): Entry =>
+    entry(index, term, `${index}.${term}`.padEnd(500, "x"));
+  for (let i = 1; i <= 20; i++) await wal.save(state(1, 7n, Math.min(i - 1, 12)), [padded(i, 1)]);
+  await wal.saveSnapshot(marker(3, 1));
+  // A new leader replaces the entries that were not committed.
+  for (let i = 14; i <= 30; i++) await wal.save(state(2, 7n, i - 1), [padded(i, 2)]);
+  await wal.close();
+  const whole = (await reopen(disk)).entries;
+  for (const appliedBytes of [0, 1_000, 4_000]) {
+    for (let reached = 3; reached <= 30; reached++) {
+      const limited = { ...options(disk, 3_000), appliedBytes };
+      const { wal: again, contents } = await Wal.open(limited, dir, newest, reached as Index);
+      const { base, entries, snapshot } = contents;
+      assert.equal(snapshot.index, 3);
+      assert.equal(base.term, base.index < 14 ? 1 : 2);
+      assert.equal(again.termAt(base.index), base.term);
+      assert.deepEqual(plain(entries), plain(whole.filter((e) => e.index > base.index)));
+      const keptBelow = Math.min(reached, 29) - 1 - base.index;
+      // Drops come in batches, and the last commit index follows the last entry.
+      assert.ok(keptBelow <= appliedBytes / 500 + 2, `${keptBelow} entries below ${reached}`);
+      assert.ok(base.index === 3 || keptBelow >= appliedBytes / 500);
+      await again.close();
+    }
+  }
+});
+
 test("Wal.open forgets entries that a received snapshot replaced", async () => {
   const { disk, wal } = await fresh();
   await wal.save(
