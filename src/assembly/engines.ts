@@ -4,7 +4,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createDisk, flushLogs, type HeldFolders } from "../io/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import type { Engine, Logger } from "../ports/index.ts";
+import type { Engine, Logger, SpaceReserve } from "../ports/index.ts";
 import { suggestsEngineDamage } from "../server/index.ts";
 import { cloneRocksEngine, mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { indexPathOf } from "../storage/snapshot/index.ts";
@@ -14,6 +14,7 @@ import { rowGarbageCounter } from "./row-garbage.ts";
 interface EnginesOptions {
   readonly held: HeldFolders;
   readonly logger: Logger;
+  readonly reserve: SpaceReserve;
   /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;
   readonly onFatal: (error: Error) => void;
@@ -49,8 +50,8 @@ export class Engines {
   }
 
   async open(path: string): Promise<Engine> {
-    const { held } = this.#options;
-    await held.over(createDisk()).mkdir(path);
+    const { held, reserve } = this.#options;
+    await held.over(createDisk(reserve)).mkdir(path);
     held.hold(path);
     const others = this.#dirs.filter((other) => other !== path && existsSync(held.route(other)));
     this.#dirs = [...others, path];
@@ -64,9 +65,11 @@ export class Engines {
 
   async #open(dir: string): Promise<Engine> {
     if (existsSync(suspectPathOf(dir))) await this.#check(dir);
-    const { hasBooted, held, logger, onPut } = this.#options;
+    const { hasBooted, held, logger, onPut, reserve } = this.#options;
     const countGarbage = rowGarbageCounter();
     const engine = await openRocksEngine(dir, {
+      sharesDisk: true,
+      reserve,
       onPut,
       onMerge: exitDespite,
       onBuffers: (count) => hasBooted() && countGarbage(count),

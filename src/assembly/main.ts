@@ -63,6 +63,7 @@ import { MemberFolders } from "./member-folders.ts";
 import { containerLimit, memberOptions } from "./member-options.ts";
 import { returnMemoryWhenQuiet } from "./memory-return.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
+import { ReserveFile } from "./space-reserve.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
 import type { ClientThreads } from "./threads/index.ts";
@@ -144,6 +145,7 @@ class ServerProcess {
   readonly #metrics: Metrics;
   readonly #held: HeldFolders;
   readonly #folders: MemberFolders;
+  readonly #reserve: ReserveFile;
   readonly #engines: Engines;
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
@@ -180,9 +182,11 @@ class ServerProcess {
       logger,
       onFatal: (error) => this.#fatal(error),
     });
+    this.#reserve = new ReserveFile(logger);
     this.#engines = new Engines({
       held,
       logger,
+      reserve: this.#reserve,
       hasBooted: () => this.#member !== undefined,
       onFatal: (error) => this.#fatal(error),
       onPut: reuseLargeBlocks(env, config.memoryBytes ?? containerLimit(), logger),
@@ -248,7 +252,7 @@ class ServerProcess {
       clock: this.#clock,
       logger: this.#logger,
     });
-    const disk = this.#held.over(createDisk());
+    const disk = this.#held.over(createDisk(this.#reserve));
     await openDataFolder(disk, this.#config.dataDir);
     this.#folders.hold();
     this.#tls = await openTls(this.#config, this.#logger);
@@ -342,6 +346,7 @@ class ServerProcess {
       this.#notifier?.ready();
       void forgetFormer(options.dataDir, ports);
       tryFiles();
+      this.#reserve.keepIn(this.#held.route(booted.snapDir));
     });
     this.#logger.info("starting etcd server", {
       "local-member-id": hexId(member.id),

@@ -2,19 +2,22 @@
 
 import fs from "node:fs";
 import { dirname } from "node:path";
-import type { Disk, File } from "../ports/index.ts";
+import type { Disk, File, SpaceReserve } from "../ports/index.ts";
 
 /** Linux takes at most 1024 parts in one pwritev (IOV_MAX). */
 const partsMax = 1024;
 const fileMode = 0o600;
 const dirMode = 0o700;
 
-export function createDisk(): Disk {
+/** A call that finds the disk full is repeated with space from `reserve`. A sync is never repeated. */
+export function createDisk(reserve?: SpaceReserve): Disk {
+  const withSpace = <T>(change: () => Promise<T>): Promise<T> =>
+    change().catch((error: unknown) => repeatWithSpace(reserve, error, change));
   return {
     async open(path, options) {
       const { O_RDONLY, O_RDWR, O_CREAT } = fs.constants;
       const flags = options?.readOnly ? O_RDONLY : options?.create ? O_RDWR | O_CREAT : O_RDWR;
-      return new NodeFile(path, await openFd(path, flags));
+      return new NodeFile(path, await withSpace(() => openFd(path, flags)), reserve);
     },
     async exists(path) {
       try {
@@ -28,8 +31,8 @@ export function createDisk(): Disk {
     async list(dir) {
       return (await fs.promises.readdir(dir)).sort();
     },
-    mkdir: makeFolder,
-    rename: (from, to) => fs.promises.rename(from, to),
+    mkdir: (dir) => withSpace(() => makeFolder(dir)),
+    rename: (from, to) => withSpace(() => fs.promises.rename(from, to)),
     remove: (path) => fs.promises.rm(path, { force: true }),
     removeAll: (dir) => fs.promises.rm(dir, { force: true, recursive: true }),
     async syncDir(dir) {
@@ -43,13 +46,26 @@ export function createDisk(): Disk {
     // The counts are in units of frsize. bsize is the best size for I/O, and is larger on virtiofs.
     async freeBytes(dir) {
       const { bavail, frsize } = await fs.promises.statfs(dir);
-      return bavail * frsize;
+      return bavail * frsize + ((await reserve?.heldBytesAt(dir)) ?? 0);
     },
     async sizeBytes(dir) {
       const { blocks, frsize } = await fs.promises.statfs(dir);
       return blocks * frsize;
     },
   };
+}
+
+/** `change` has failed with `error`. It must be safe to repeat it as a whole. */
+async function repeatWithSpace<T>(
+  reserve: SpaceReserve | undefined,
+  error: unknown,
+  change: () => Promise<T>,
+): Promise<T> {
+  const isFull = codeOf(error) === "ENOSPC" || codeOf(error) === "EDQUOT";
+  if (!isFull || reserve === undefined) throw error;
+  // Another call may just have released the last part, so there is one more attempt in any case.
+  if (!(await reserve.release(1).catch(() => false))) return await change();
+  return await change().catch((next: unknown) => repeatWithSpace(reserve, next, change));
 }
 
 /**
@@ -81,15 +97,19 @@ const isFolder = (path: string): Promise<boolean> =>
 class NodeFile implements File {
   readonly path: string;
   readonly #fd: number;
+  readonly #reserve: SpaceReserve | undefined;
   #syncedFd: number | undefined;
 
-  constructor(path: string, fd: number) {
+  constructor(path: string, fd: number, reserve: SpaceReserve | undefined) {
     this.path = path;
     this.#fd = fd;
+    this.#reserve = reserve;
   }
 
   write(parts: readonly Uint8Array[], at: number): Promise<void> {
-    return writeAll(this.#fd, parts, at);
+    return writeAll(this.#fd, parts, at).catch((error: unknown) =>
+      this.#writeAgain(error, this.#fd, parts, at),
+    );
   }
 
   async writeDurably(parts: readonly Uint8Array[], at: number): Promise<void> {
@@ -102,7 +122,16 @@ class NodeFile implements File {
       this.#syncedFd ??= fd;
       if (this.#syncedFd !== fd) await closeFd(fd);
     }
-    await writeAll(this.#syncedFd, parts, at);
+    try {
+      await writeAll(this.#syncedFd, parts, at);
+    } catch (error) {
+      await this.#writeAgain(error, this.#syncedFd, parts, at);
+    }
+  }
+
+  /** The kernel may have dropped any of the bytes, so all of them are written again. */
+  #writeAgain(error: unknown, fd: number, parts: readonly Uint8Array[], at: number): Promise<void> {
+    return repeatWithSpace(this.#reserve, error, () => writeAll(fd, parts, at));
   }
 
   writeDurablyNow(bytes: Uint8Array, at: number): void {

@@ -24,6 +24,14 @@ export interface Disk {
   sizeBytes(dir: string): Promise<number>;
 }
 
+/** Disk space that the process holds, and gives up when one of its writes finds the disk full. */
+export interface SpaceReserve {
+  /** What it holds on the folder's file system. That counts as free. */
+  heldBytesAt(dir: string): Promise<number>;
+  /** Frees at least `bytes`, or all that is left. False if nothing was left. */
+  release(bytes: number): Promise<boolean>;
+}
+
 export interface File {
   readonly path: string;
   /** Writes the parts consecutively at offset `at`. Resolves when the kernel has them. */

@@ -1,7 +1,7 @@
 /** Interfaces to the outside world. src/io and src/peer implement them, test/sim simulates them. */
 export { awaitedLater } from "./awaited-later.ts";
 export type { Cancel, Clock } from "./clock.ts";
-export type { Disk, File } from "./disk.ts";
+export type { Disk, File, SpaceReserve } from "./disk.ts";
 export type {
   Engine,
   EngineCopy,

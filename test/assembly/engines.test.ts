@@ -3,6 +3,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Engines } from "../../src/assembly/engines.ts";
+import { ReserveFile } from "../../src/assembly/space-reserve.ts";
 import { HeldFolders } from "../../src/io/index.ts";
 import type { Engine } from "../../src/ports/index.ts";
 import { isEngineDamage } from "../../src/storage/backend/index.ts";
@@ -15,6 +16,7 @@ const createEngines = (): Engines =>
   new Engines({
     held: new HeldFolders(),
     logger: memberPorts().logger,
+    reserve: new ReserveFile(memberPorts().logger),
     hasBooted: () => false,
     onFatal: assert.ifError,
   });

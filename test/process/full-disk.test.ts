@@ -2,6 +2,7 @@
 // something else has filled costs no data.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -51,6 +52,63 @@ test("on 100 MiB overwrites never fill the disk, and a member joins at the quota
   assert.match(fs.readFileSync(late.logFile, "utf8"), /applying snapshot/);
   for (const member of members) assert.ok(member.running, member.logTail(3));
   t.diagnostic(`least free space: ${(leastFree() / mib).toFixed(1)} MiB`);
+});
+
+/** The size of the member's file without a name. */
+function reservedBytes({ pid }: Member): number {
+  const descriptors = fs.readdirSync(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`);
+  // A descriptor may be closed meanwhile.
+  const files = descriptors.map((path) => fs.statSync(path, { throwIfNoEntry: false }));
+  return files.find((file) => file?.isFile() && file.nlink === 0)?.size ?? 0;
+}
+
+/** The disk has 512 MiB. So a memtable has about 4 MiB, and the reserve four times that. */
+async function memberWithReserve(stack: AsyncDisposableStack): Promise<Member> {
+  const [member] = (await membersOnDisks(stack, 1, 512 * mib, [])) as [Member];
+  member.start();
+  await member.ready();
+  await until("the reserve", async () => reservedBytes(member) > 12 * mib);
+  return member;
+}
+
+test("on a disk that others have filled, a member warns, flushes and restarts", {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const member = await memberWithReserve(stack);
+  fillDisk(member, 0);
+  using client = member.client();
+  const puts = (4.5 * mib) / valueBytes;
+  for (let i = 0; i < puts; i++) await client.kv.put(`key/${i}`, randomBytes(valueBytes));
+  const engineDir = join(member.dataDir, "member", "snap", "db");
+  await until("a table", async () =>
+    fs
+      .readdirSync(engineDir)
+      .some((name) => name.endsWith(".sst") && fs.statSync(join(engineDir, name)).size > mib),
+  );
+  assert.match(fs.readFileSync(member.logFile, "utf8"), /"warn".*the member uses its reserve/);
+
+  await member.stop("SIGTERM");
+  member.start();
+  await member.ready();
+  using again = member.client();
+  assert.equal((await again.kv.get("key/", { prefix: true, countOnly: true })).count, puts);
+});
+
+test("the log takes the reserve in parts, so that other programs do not get the rest", {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const member = await memberWithReserve(stack);
+  using client = member.client();
+  // The engine's own log is allocated by its first write.
+  await client.kv.put("first", "");
+  await client.maintenance.hashKv(member.endpoint);
+  fillDisk(member, 0);
+  for (let i = 0; i < mib / valueBytes; i++)
+    await client.kv.put(`key/${i}`, randomBytes(valueBytes));
+  assert.ok(reservedBytes(member) > 8 * mib);
+  assert.match(fs.readFileSync(member.logFile, "utf8"), /the member uses its reserve/);
 });
 
 /** Writes until the member has ended, which it may do before it serves. */

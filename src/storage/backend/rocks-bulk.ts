@@ -1,10 +1,10 @@
 // Decides whether a scan of many rows reads RocksDB's tables by itself, and opens them.
 
-import { statfs } from "node:fs/promises";
 import type RocksDB from "rocksdb-native";
 import { errorOf } from "../../lib/caught.ts";
+import type { SpaceReserve } from "../../ports/index.ts";
 import { TableSet } from "../tables/index.ts";
-import { count, unmergedTablesMax } from "./rocks-space.ts";
+import { count, freeBytesAt, unmergedTablesMax } from "./rocks-space.ts";
 
 /** A merge deletes a listed table only if it ends in the moment before the table is opened. */
 const attempts = 3;
@@ -14,12 +14,20 @@ export class BulkTables {
   readonly #dir: string;
   readonly #memtableBytes: number;
   readonly #onError: ((error: Error) => void) | undefined;
+  readonly #reserve: SpaceReserve | undefined;
   /** Each flush blocks a thread of the pool, so only one runs, and all who came meanwhile share the next. */
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
   /** `onError` is told of each error that leaves the reading to the binding. */
-  constructor(db: RocksDB, dir: string, memtableBytes: number, onError?: (error: Error) => void) {
+  constructor(
+    db: RocksDB,
+    dir: string,
+    memtableBytes: number,
+    reserve: SpaceReserve | undefined,
+    onError?: (error: Error) => void,
+  ) {
+    this.#reserve = reserve;
     this.#onError = onError;
     this.#db = db;
     this.#dir = dir;
@@ -66,8 +74,8 @@ export class BulkTables {
     // A full disk would stop the engine, and a full member must still give its backup. The new table
     // may start a merge, which writes up to all tables again before it deletes any.
     const mergeBytes = await count(this.#db, "total-sst-files-size");
-    const { bavail, frsize } = await statfs(this.#dir);
-    if (bavail * frsize < mergeBytes + 4 * this.#memtableBytes) return false;
+    const freeBytes = (await freeBytesAt(this.#dir, this.#reserve)) ?? 0;
+    if (freeBytes < mergeBytes + 4 * this.#memtableBytes) return false;
     await this.#db.flush();
     return true;
   }

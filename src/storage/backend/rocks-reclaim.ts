@@ -1,11 +1,10 @@
 // Frees the disk space of deleted rows (src/storage/backend/DESIGN.md#freeing-space).
 
-import { statfs } from "node:fs/promises";
 import RocksDB from "rocksdb-native";
 import { decimalSize } from "../../lib/text/sizes.ts";
-import type { Reclaim } from "../../ports/index.ts";
+import type { Reclaim, SpaceReserve } from "../../ports/index.ts";
 import { bottomLevel, defaultTableBytes, runsOf } from "../tables/index.ts";
-import { count } from "./rocks-space.ts";
+import { count, freeBytesAt } from "./rocks-space.ts";
 import { NoRoomError } from "./types.ts";
 
 /** The most that a table needs for a row besides its key and value, and for the deletion of a row. */
@@ -20,6 +19,7 @@ export interface Reclaimed {
   readonly db: () => RocksDB;
   readonly dir: string;
   readonly memtableBytes: number;
+  readonly reserve: SpaceReserve | undefined;
   readonly merge: (bottommostLevelCompaction: number) => Promise<void>;
 }
 
@@ -86,14 +86,13 @@ async function requireRoom(engine: Reclaimed, request: Reclaim, liveBytes: numbe
   const spareBytes =
     request.kind === "offline" ? toleratedBytes : reservedBytes + 4 * memtableBytes;
   const neededBytes = Math.ceil(keptBytes + spareBytes);
-  const { bavail, blocks, frsize } = await statfs(dir);
-  // Some file systems report no size.
-  if (blocks === 0 || bavail * frsize >= neededBytes) return;
-  const orOffline =
-    bavail * frsize > keptBytes ? ", or stop the member and run etcdutl defrag" : "";
+  // The reserve is no larger than the spare memtables, so the merge itself fits without it.
+  const freeBytes = await freeBytesAt(dir, engine.reserve);
+  if (freeBytes === undefined || freeBytes >= neededBytes) return;
+  const orOffline = freeBytes > keptBytes ? ", or stop the member and run etcdutl defrag" : "";
   throw new NoRoomError(
     `no space to defragment: it needs ${decimalSize(neededBytes)}, and the disk has ` +
-      `${decimalSize(bavail * frsize)} free. Free space or enlarge the volume` +
+      `${decimalSize(freeBytes)} free. Free space or enlarge the volume` +
       (request.kind === "offline" ? "" : orOffline),
   );
 }

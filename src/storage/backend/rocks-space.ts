@@ -3,7 +3,8 @@ import { readdir, rm, stat, statfs, truncate } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type RocksDB from "rocksdb-native";
-import type { WriteOp } from "../../ports/index.ts";
+import { messageOf } from "../../lib/caught.ts";
+import type { SpaceReserve, WriteOp } from "../../ports/index.ts";
 
 const memtableBytesMin = 256 * 1024;
 const memtableBytesMax = 32 * 1024 * 1024;
@@ -12,6 +13,9 @@ const memtablesPerDisk = 128;
 export const unmergedTablesMax = 8;
 const mergePollMs = 10;
 const flushPollMs = 1;
+/** RocksDB checks every 5 s whether it has space to resume, and then flushes. */
+const resumeMs = 15_000;
+const resumePollMs = 100;
 /** What a memtable needs for an entry besides its value, with a short key. */
 const entryBytes = 64;
 
@@ -26,6 +30,49 @@ export async function memtableBytesFor(dir: string): Promise<number> {
   return Math.min(memtableBytesMax, Math.max(memtableBytesMin, share));
 }
 
+/** Undefined if the file system reports no size. */
+export async function freeBytesAt(
+  dir: string,
+  reserve: SpaceReserve | undefined,
+): Promise<number | undefined> {
+  const { bavail, blocks, frsize } = await statfs(dir);
+  return blocks === 0 ? undefined : bavail * frsize + ((await reserve?.heldBytesAt(dir)) ?? 0);
+}
+
+/** The binding has one code for all errors of the disk. */
+const saysFull = (error: unknown): boolean => messageOf(error).includes("No space left on device");
+
+/** RocksDB refuses all writes once one has found the disk full, and resumes by itself when there is space. */
+export class FullDiskRetry {
+  readonly #reserve: SpaceReserve | undefined;
+  /** Calls that fail together share one release, and so one deadline. */
+  #untilMs = 0;
+
+  constructor(reserve: SpaceReserve | undefined) {
+    this.#reserve = reserve;
+  }
+
+  /** `call` must be safe to repeat. Without a reserve, its first failure is final. */
+  async run<T>(call: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        if (!saysFull(error)) throw error;
+        await this.release();
+        if (performance.now() >= this.#untilMs) throw error;
+        await pause(resumePollMs);
+      }
+    }
+  }
+
+  /** The engine cannot tell how much it needs, so it gets the whole reserve. */
+  async release(): Promise<void> {
+    const wasHeld = await this.#reserve?.release(Number.POSITIVE_INFINITY).catch(() => false);
+    if (wasHeld) this.#untilMs = performance.now() + resumeMs;
+  }
+}
+
 export const count = async (db: RocksDB, name: string): Promise<number> =>
   Number(await db.getProperty(`rocksdb.${name}`));
 
@@ -36,13 +83,16 @@ export const count = async (db: RocksDB, name: string): Promise<number> =>
 export class FlushGate {
   readonly #db: RocksDB;
   readonly #memtableBytes: number;
+  readonly #onFailure: () => Promise<void>;
   /** Written since RocksDB last had nothing to flush. */
   #bytes = 0;
   /** RocksDB's count of failures at that time. */
   #errors = 0;
 
-  constructor(db: RocksDB, memtableBytes: number) {
+  /** `onFailure` is told of failed flushes and merges. A failed merge makes no write fail. */
+  constructor(db: RocksDB, memtableBytes: number, onFailure: () => Promise<void>) {
     this.#db = db;
+    this.#onFailure = onFailure;
     this.#memtableBytes = memtableBytes;
   }
 
@@ -62,7 +112,9 @@ export class FlushGate {
       if ((await count(db, "background-errors")) > this.#errors) return;
       await pause(flushPollMs);
     }
-    this.#errors = await count(db, "background-errors");
+    const errors = await count(db, "background-errors");
+    if (errors > this.#errors) await this.#onFailure();
+    this.#errors = errors;
     this.#bytes = 0;
   }
 }

@@ -13,13 +13,16 @@ import type {
   Reclaim,
   Row,
   ScanRange,
+  SpaceReserve,
   WriteOp,
 } from "../../ports/index.ts";
 import { receiveFolder, writeFolder } from "../tables/index.ts";
 import { BulkTables } from "./rocks-bulk.ts";
+import { takesDirectWrites } from "./rocks-direct.ts";
 import { reclaim } from "./rocks-reclaim.ts";
 import {
   FlushGate,
+  FullDiskRetry,
   memtableBytesFor,
   removeOldInfoLogs,
   trimInfoLog,
@@ -33,6 +36,9 @@ interface RocksOptions {
   readonly scanRows?: number;
   /** Takes no LOCK and writes nothing: sees what was written when it was opened. */
   readonly readOnly?: boolean;
+  /** A member's log is on the same disk, and must not wait behind whole tables. `dir` must exist. */
+  readonly sharesDisk?: boolean;
+  readonly reserve?: SpaceReserve | undefined;
   /** Told how many buffers the reads have made: one for each key and value. A scan omits its last chunk. */
   readonly onBuffers?: (count: number) => void;
   /** Told the size of each value that is put. */
@@ -68,7 +74,10 @@ export async function openRocksEngine(dir: string, options: RocksOptions = {}): 
   };
   if (options.readOnly !== true) await removeOldInfoLogs(dir);
   await trim();
-  const db = await openDatabase(dir, memtableBytes, options.readOnly === true);
+  const isDirect = options.sharesDisk === true && (await takesDirectWrites(dir));
+  const db = await new FullDiskRetry(options.reserve).run(() =>
+    openDatabase(dir, memtableBytes, { readOnly: options.readOnly, isDirect }),
+  );
   return new RocksEngine(db, dir, options, memtableBytes, trim);
 }
 
@@ -88,7 +97,7 @@ export const receiveRocksEngine =
  * deleted rows, and so rejects if any block is damaged. It needs space for a second copy of the rows.
  */
 export async function mergeRocksEngine(dir: string): Promise<void> {
-  const db = await openDatabase(dir, await memtableBytesFor(dir), false);
+  const db = await openDatabase(dir, await memtableBytesFor(dir));
   try {
     const { FORCE } = RocksDB.constants.bottommostLevelCompaction;
     await db.compact({ bottommostLevelCompaction: FORCE });
@@ -100,7 +109,10 @@ export async function mergeRocksEngine(dir: string): Promise<void> {
 async function openDatabase(
   dir: string,
   memtableBytes: number,
-  readOnly: boolean,
+  {
+    readOnly = false,
+    isDirect = false,
+  }: { readOnly?: boolean | undefined; isDirect?: boolean } = {},
 ): Promise<RocksDB> {
   const db = new RocksDB(dir, {
     maxBackgroundJobs: 2,
@@ -108,6 +120,7 @@ async function openDatabase(
     writeBufferSize: memtableBytes,
     maxWriteBufferNumber: 2,
     skipStatsUpdateOnOpen: true,
+    useDirectIOForFlushAndCompaction: isDirect,
     // ../tables reads these files itself. A test checks the options that the binding cannot set.
     tableFormatVersion: 6,
     enableBlobFiles: false,
@@ -233,6 +246,7 @@ class RocksEngine extends RocksReads implements Engine {
   readonly #trim: () => Promise<void>;
   readonly #trimTimer: NodeJS.Timeout;
   readonly #gate: FlushGate;
+  readonly #retry: FullDiskRetry;
   /** A read-only engine cannot flush. */
   readonly #bulk: BulkTables | undefined;
   readonly #dir: string;
@@ -249,11 +263,12 @@ class RocksEngine extends RocksReads implements Engine {
     super(db, options);
     this.#dir = dir;
     this.#memtableBytes = memtableBytes;
-    this.#gate = new FlushGate(db, memtableBytes);
+    this.#retry = new FullDiskRetry(options.reserve);
+    this.#gate = new FlushGate(db, memtableBytes, () => this.#retry.release());
     this.#bulk =
       options.readOnly === true
         ? undefined
-        : new BulkTables(db, dir, memtableBytes, options.onBulkError);
+        : new BulkTables(db, dir, memtableBytes, options.reserve, options.onBulkError);
     this.#trim = trim;
     this.#trimTimer = setInterval(() => void trim(), trimMs).unref();
   }
@@ -262,6 +277,14 @@ class RocksEngine extends RocksReads implements Engine {
     if (ops.length === 0) return;
     if (this.#writing) throw new Error("RocksEngine.write: one batch at a time");
     this.#writing = true;
+    try {
+      await this.#retry.run(() => this.#writeBatch(ops));
+    } finally {
+      this.#writing = false;
+    }
+  }
+
+  async #writeBatch(ops: readonly WriteOp[]): Promise<void> {
     const batch = this.db.write({ capacity: ops.length });
     try {
       for (const op of ops) {
@@ -277,12 +300,11 @@ class RocksEngine extends RocksReads implements Engine {
       throw withCause(errorOf(error));
     } finally {
       batch.destroy();
-      this.#writing = false;
     }
   }
 
   async flush(): Promise<void> {
-    await this.db.flush();
+    await this.#retry.run(() => this.db.flush());
     await this.#trim();
     await waitForMerge(this.db, this.#memtableBytes);
   }
@@ -297,7 +319,9 @@ class RocksEngine extends RocksReads implements Engine {
       this.options.onMerge?.(merging);
       return merging;
     };
-    return reclaim({ db, merge, dir: this.#dir, memtableBytes: this.#memtableBytes }, request);
+    const { reserve } = this.options;
+    const engine = { db, merge, reserve, dir: this.#dir, memtableBytes: this.#memtableBytes };
+    return reclaim(engine, request);
   }
 
   snapshot(): EngineSnapshot {

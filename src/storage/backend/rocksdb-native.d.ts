@@ -23,6 +23,7 @@ declare module "rocksdb-native" {
     readonly writeBufferSize?: number;
     readonly maxWriteBufferNumber?: number;
     readonly skipStatsUpdateOnOpen?: boolean;
+    readonly useDirectIOForFlushAndCompaction?: boolean;
     readonly readOnly?: boolean;
     readonly tableFormatVersion?: number;
     readonly enableBlobFiles?: boolean;

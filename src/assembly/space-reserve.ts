@@ -1,0 +1,94 @@
+// Keeps disk space for the member, in case other programs fill the file system (src/server/DESIGN.md#the-reserve).
+
+import { constants } from "node:fs";
+import { type FileHandle, open, stat, statfs } from "node:fs/promises";
+import { promisify } from "node:util";
+import { messageOf } from "../lib/caught.ts";
+import type { Logger, SpaceReserve } from "../ports/index.ts";
+import { memtableBytesFor } from "../storage/backend/index.ts";
+import { loadKoffi } from "./koffi.ts";
+
+/** O_TMPFILE on x64 and arm64. The file has no name, so the kernel frees it when the process ends. */
+const unnamedFile = 0o20000000 | constants.O_DIRECTORY | constants.O_RDWR;
+/** From linux/magic.h. A reserve there would take memory. */
+const tmpfsType = 0x01021994;
+/** After a failure, the engine flushes two memtables and begins a new log. */
+const memtablesReserved = 4;
+/** What is released is open to other programs too, so the log gets it in parts. */
+const parts = 16;
+/** A merge that needs the released space should end before the reserve is taken again. */
+const refillMs = 600_000;
+
+type Allocate = (fd: number, mode: number, offset: number, bytes: number) => Promise<unknown>;
+
+/** Node has no fallocate. Writing zeros would keep the log waiting. */
+function loadAllocate(): Allocate {
+  const fallocate = loadKoffi().load(null).func("int fallocate(int, int, long, long)");
+  return promisify(fallocate.async) as Allocate;
+}
+
+export class ReserveFile implements SpaceReserve {
+  readonly #logger: Logger;
+  #file: FileHandle | undefined;
+  #device: number | undefined;
+  #fullBytes = 0;
+  #heldBytes = 0;
+  /** Changes of the file run one at a time. */
+  #changes: Promise<unknown> = Promise.resolve();
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Takes the reserve whenever there is ample room, until the process ends. `dir` is a folder of the engines. */
+  keepIn(dir: string): void {
+    this.#inTurn(() => this.#fill(dir)).then(
+      () => setTimeout(() => this.keepIn(dir), refillMs).unref(),
+      (error: unknown) =>
+        this.#logger.info("cannot reserve disk space", { error: messageOf(error) }),
+    );
+  }
+
+  async heldBytesAt(dir: string): Promise<number> {
+    if (this.#heldBytes === 0) return 0;
+    return (await stat(dir)).dev === this.#device ? this.#heldBytes : 0;
+  }
+
+  release(bytes: number): Promise<boolean> {
+    return this.#inTurn(async () => {
+      if (this.#file === undefined || this.#heldBytes === 0) return false;
+      if (this.#heldBytes === this.#fullBytes) {
+        const advice = "free space now, because the member exits when the reserve is used up";
+        this.#logger.warn(`the disk is full, and the member uses its reserve; ${advice}`, {
+          "reserve-bytes": this.#heldBytes,
+        });
+      }
+      const leftBytes = this.#heldBytes - Math.max(bytes, this.#fullBytes / parts);
+      this.#heldBytes = Math.max(0, Math.floor(leftBytes));
+      await this.#file.truncate(this.#heldBytes);
+      // ext4 reuses the blocks only after its journal's commit.
+      await this.#file.sync();
+      return true;
+    });
+  }
+
+  async #fill(dir: string): Promise<void> {
+    const wantedBytes = memtablesReserved * (await memtableBytesFor(`${dir}/db`));
+    const { type, bavail, frsize } = await statfs(dir);
+    if (type === tmpfsType || this.#heldBytes >= wantedBytes) return;
+    if (bavail * frsize < 2 * wantedBytes) return;
+    this.#file ??= await open(dir, unnamedFile, 0o600);
+    await loadAllocate()(this.#file.fd, 0, 0, wantedBytes);
+    // The call may fail halfway, and some file systems allocate nothing.
+    const { dev, blocks } = await this.#file.stat();
+    this.#device = dev;
+    this.#heldBytes = Math.min(wantedBytes, blocks * 512);
+    this.#fullBytes = this.#heldBytes;
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#changes.then(change);
+    this.#changes = result.catch(() => undefined);
+    return result;
+  }
+}
