@@ -54,6 +54,7 @@ interface Opened {
 }
 
 export class ClientListeners {
+  isStopped = false;
   readonly #options: ClientListenersOptions;
   /** Serves HTTP/1.1 on connections that the listeners pass to it. It has no socket of its own. */
   readonly #http: Server;
@@ -129,9 +130,11 @@ export class ClientListeners {
     }
   }
 
-  /** Stops accepting connections. Open connections stay open. */
+  /** Stops accepting connections, and sends GOAWAY on those without gRPC. Open requests go on. */
   stop(): void {
+    this.isStopped = true;
     for (const { listener } of this.#listeners) listener.stop();
+    for (const server of this.#pageServers) server.goAway();
   }
 
   async close(): Promise<void> {

@@ -22,10 +22,11 @@ import {
 import type { Clock, Logger, Random } from "../ports/index.ts";
 import type { RpcLimits } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
-import { type Member, Passwords } from "../server/index.ts";
+import { type Member, Passwords, requestTimeoutMs } from "../server/index.ts";
 import type { PlainClients } from "../tls/index.ts";
 import { clientLimits, clientThreads } from "./client-limits.ts";
 import { acceptsAnonymous, ClientListeners } from "./client-listeners.ts";
+import { finishMsMax, finishRequests, noticeMs } from "./finish-requests.ts";
 import { openHttp2Debug } from "./http2-debug.ts";
 import { containerLimit } from "./member-options.ts";
 import { ClientThreads, startWorker } from "./threads/index.ts";
@@ -48,11 +49,14 @@ interface ClientPortOptions {
 }
 
 /** Nothing listens yet: call `listeners.listen(rpc)`. The caller closes both. */
-interface ClientPort {
+export interface ClientPort {
   readonly listeners: ClientListeners;
   readonly rpc: ClientThreads;
-  /** To be stopped before the member. */
-  readonly contenders: Contenders;
+  /**
+   * Sends the clients away, and waits for their requests under way. Call it before the member stops.
+   * Resolves with false if it has given up, as it does early once `canFinish` returns false.
+   */
+  dismiss(canFinish: () => boolean): Promise<boolean>;
 }
 
 /** What the protocols of the port share. */
@@ -90,18 +94,37 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
     passwords,
     clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),
   };
-  const listeners = buildListeners(parts);
+  const v2 = config.enableV2 ? buildV2(parts) : undefined;
+  const gateway = config.enableGrpcGateway ? buildGateway(parts) : undefined;
+  const listeners = buildListeners(parts, gateway, v2);
   const rpc = buildThreads(parts, listeners);
   // Behind one address, only a new connection can lead to the cluster that takes over.
   member.state.onClosedChange(() => rpc.setGreetsLate(member.isClosed));
   rpc.setGreetsLate(member.isClosed);
   member.health.onChange(() => rpc.setAway(member.health.isAway));
   member.health.onLeaderless = () => rpc.goAway();
-  return { listeners, rpc, contenders };
+  const dismiss: ClientPort["dismiss"] = (canFinish) => {
+    listeners.stop();
+    let haveCallsEnded = false;
+    void Promise.all([rpc.dismiss(noticeMs, finishMsMax), contenders.stop()]).then(() => {
+      haveCallsEnded = true;
+    });
+    return finishRequests({
+      clock,
+      requestTimeoutMs: requestTimeoutMs(member.options),
+      isFinished: () => haveCallsEnded && !gateway?.open.count && !v2?.open.count,
+      canFinish,
+    });
+  };
+  return { listeners, rpc, dismiss };
 }
 
 /** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */
-function buildListeners(parts: PortParts): ClientListeners {
+function buildListeners(
+  parts: PortParts,
+  gateway: Gateway | undefined,
+  v2: V2Router | undefined,
+): ClientListeners {
   const { config, member, metrics, pprof, plainClients, clientNames, clock, logger } = parts;
   const access = { origins: config.cors, hosts: config.hostWhitelist, logger };
   const shown = { member, metrics, logger };
@@ -115,18 +138,17 @@ function buildListeners(parts: PortParts): ClientListeners {
     },
     plainClients: () => plainClients.addresses(),
   });
-  const v2 = config.enableV2 ? buildV2(parts) : undefined;
-  const gateway = config.enableGrpcGateway ? buildGateway(parts) : undefined;
+  const isLastRequest = (): boolean => member.refusal !== undefined || listeners.isStopped;
   const http: HttpListener = (request, response) => {
-    if (member.refusal) response.setHeader("Connection", "close");
+    if (isLastRequest()) response.setHeader("Connection", "close");
     if (gateway?.serve(request, response) === true) clientNames.usedGateway(request.socket);
     else if (v2?.serve(request, response) !== true) admin(request, response);
   };
   const direct: DirectRoute["serve"] = (request, answer) => {
-    if (member.refusal) answer.setHeader("Connection", "close");
+    if (isLastRequest()) answer.setHeader("Connection", "close");
     v2?.serve(request, answer);
   };
-  return new ClientListeners({
+  const listeners: ClientListeners = new ClientListeners({
     config,
     tls: parts.tls,
     plainClients,
@@ -139,6 +161,7 @@ function buildListeners(parts: PortParts): ClientListeners {
     clock,
     logger,
   });
+  return listeners;
 }
 
 function buildV2({ config, member, passwords, limits, clock, logger }: PortParts): V2Router {

@@ -3,7 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { type Contenders, Metrics, Pprof, type Spans } from "../api/index.ts";
+import { Metrics, Pprof, type Spans } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
 import { type ClusterId, hexId, type MemberId } from "../core/types.ts";
 import {
@@ -51,8 +51,7 @@ import {
 import { loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
-import type { ClientListeners } from "./client-listeners.ts";
-import { buildClientPort } from "./client-port.ts";
+import { buildClientPort, type ClientPort } from "./client-port.ts";
 import { refuseCopiedSnapshot } from "./copied-snapshot.ts";
 import { openDataFolder } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
@@ -65,17 +64,16 @@ import { returnMemoryWhenQuiet } from "./memory-return.ts";
 import { endBy, handleSignals, type StopSignal } from "./signals.ts";
 import { defragFields, startFields } from "./start-line.ts";
 import { type Notifier, openNotifier } from "./systemd.ts";
-import type { ClientThreads } from "./threads/index.ts";
 import { type MemberTls, openTls } from "./tls.ts";
 import { tryMemberTls } from "./tls-trial.ts";
 import { openTracing } from "./tracing.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
 
-/** The leadership transfer and the draining of calls together take well under 1.5 s. */
 const leaderTransferMs = 500;
-const drainMs = 400;
+/** Once the member stops, its last answers and errors get this long to reach their clients. */
+const drainMs = 200;
 /** An archiver's stream gets the rest of the log after the other calls have ended. */
-const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2500 };
+const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2300 };
 /** After a stop signal, a member that is still starting exits within this time. */
 const startEndMs = 250;
 const trialDelayMsMax = 2000;
@@ -148,12 +146,10 @@ class ServerProcess {
   readonly #measures = new Measures();
   readonly #peerAgents = new PeerAgents(keptPeerSockets, keptPeerIdleMs);
   #member: Member | undefined;
-  #contenders: Contenders | undefined;
-  #rpc: ClientThreads | undefined;
+  #clientPort: ClientPort | undefined;
   #transport: Transport | undefined;
   #peerListener: PeerListener | undefined;
   #compactor: Compactor | undefined;
-  #clientListeners: ClientListeners | undefined;
   #tls: MemberTls = { client: undefined, peer: undefined };
   #pprof: Pprof | undefined;
   #spans: Spans | undefined;
@@ -190,9 +186,9 @@ class ServerProcess {
     this.#metrics = new Metrics({
       member: () => this.#member,
       measures: this.#measures,
-      rpc: () => this.#rpc,
-      refresh: () => this.#rpc?.refresh(),
-      threads: () => this.#rpc?.figures() ?? [],
+      rpc: () => this.#clientPort?.rpc,
+      refresh: () => this.#clientPort?.rpc.refresh(),
+      threads: () => this.#clientPort?.rpc.figures() ?? [],
       plainConnections: () => this.#plainClients.connections,
       quoinVersion,
       extensive: config.metrics === "extensive",
@@ -338,7 +334,7 @@ class ServerProcess {
     await this.#listenClients(member);
     member.whenReady(() => {
       this.#logger.info("ready to serve client requests");
-      this.#clientListeners?.logAddresses();
+      this.#clientPort?.listeners.logAddresses();
       this.#notifier?.ready();
       void forgetFormer(options.dataDir, ports);
       tryFiles();
@@ -432,7 +428,7 @@ class ServerProcess {
       this.#logger.info("pprof is enabled", { path: "/debug/pprof" });
     }
     this.#spans = await openTracing(this.#config, this.#clock, this.#logger);
-    const { listeners, rpc, contenders } = buildClientPort({
+    this.#clientPort = buildClientPort({
       config: this.#config,
       env: this.#env,
       member,
@@ -445,9 +441,7 @@ class ServerProcess {
       random: this.#random,
       logger: this.#logger,
     });
-    this.#clientListeners = listeners;
-    this.#rpc = rpc;
-    this.#contenders = contenders;
+    const { listeners, rpc } = this.#clientPort;
     await listeners.listen(rpc);
   }
 
@@ -486,19 +480,18 @@ class ServerProcess {
   async #closeAll(): Promise<void> {
     this.#compactor?.stop();
     this.#pprof?.close();
-    this.#clientListeners?.stop();
-    const drained = this.#rpc?.drain(drainMs, archiverCalls);
+    // Without a signal, the member was removed or has failed to start.
+    const canFinish = (): boolean =>
+      this.#stopSignal !== undefined && this.#member?.canFinishRequests === true;
+    const isFinished = await this.#clientPort?.dismiss(canFinish);
+    if (isFinished === false) this.#logger.warn("stopping with unfinished requests");
     // Calls that still wait, for example for a leader, get an error before their connection closes.
-    const cancel = this.#clock.after(drainMs / 2, () => void this.#member?.stop());
-    await Promise.all([drained, this.#contenders?.stop()]);
-    await this.#member?.finishWrites();
-    cancel();
-    await this.#member?.stop();
-    await this.#rpc?.close();
+    await Promise.all([this.#clientPort?.rpc.drain(drainMs, archiverCalls), this.#member?.stop()]);
+    await this.#clientPort?.rpc.close();
     this.#peerAgents.destroy();
     await this.#peerListener?.close();
     await this.#transport?.close();
-    await this.#clientListeners?.close();
+    await this.#clientPort?.listeners.close();
     await this.#spans?.close();
   }
 }

@@ -309,13 +309,10 @@ export class Member implements TransportHandler {
     this.#sweep();
   }
 
-  /** Refuses new writes, and waits until the others are answered. `stop` ends the wait. */
-  async finishWrites(): Promise<void> {
-    const { pending, ports } = this.#parts;
-    this.proposals.refuseNew();
-    while (pending.count > 0 && this.#stopped === undefined) {
-      await new Promise<void>((resolve) => ports.clock.after(1, resolve));
-    }
+  /** Whether a stop has reason to wait for requests. An election may take its timeout. */
+  get canFinishRequests(): boolean {
+    const lacksLeader = this.leadership.leaderlessMs >= this.options.electionMs;
+    return this.isPublished && !lacksLeader && this.health.sickness?.cause !== "DiskHung";
   }
 
   /** Fails pending requests, sends archivers the rest of the log, writes the applied state and closes the files. */

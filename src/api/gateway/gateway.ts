@@ -6,7 +6,7 @@ import type { ServerResponse } from "node:http";
 import type { Clock } from "../../ports/index.ts";
 import { loadServices, ProtoError, type ServiceMethod } from "../../proto/index.ts";
 import { type Method, Status } from "../../rpc/index.ts";
-import type { HttpRequest, HttpResponse } from "../http/index.ts";
+import { type HttpRequest, type HttpResponse, OpenRequests } from "../http/index.ts";
 import { LocalClient, type LocalFailure, type LocalStream, type Origin } from "../local/index.ts";
 import { commonNameOf } from "../v3/access.ts";
 import { ClientMemory, type HeldBytes } from "./client-memory.ts";
@@ -54,6 +54,8 @@ const nameIgnored =
   "CommonName of client sending a request against gateway will be ignored and not used as expected\n";
 
 export class Gateway {
+  /** All requests but streams. */
+  readonly open = new OpenRequests();
   readonly #options: GatewayOptions;
   readonly #client: LocalClient;
   readonly #memory: ClientMemory;
@@ -87,6 +89,7 @@ export class Gateway {
   }
 
   async #answer(path: string, request: HttpRequest, response: HttpResponse): Promise<void> {
+    const markAsStream = this.open.add(response);
     this.#routes ??= loadRoutes();
     const method = (await this.#routes).get(path);
     // A client that has left by now would never end its call.
@@ -94,10 +97,12 @@ export class Gateway {
     if (method === undefined) {
       refuse(response, { code: Status.notFound, message: "Not Found" });
     } else if (isWebSocketUpgrade(request)) {
+      markAsStream();
       this.#socket(method, request, response);
     } else if (request.method !== "POST") {
       refuse(response, { code: Status.unimplemented, message: "Method Not Allowed" });
     } else if (method.isServerStream) {
+      markAsStream();
       this.#stream(method, request, response);
     } else await this.#unary(method, request, response);
   }

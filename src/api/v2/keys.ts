@@ -43,6 +43,7 @@ export function keysRoute(
       const parsed =
         form instanceof Map ? parseKeyRequest(request.method ?? "", keysRoot + key, form) : form;
       account.received(key.length + (parsed.kind === "error" ? 0 : valueBytesOf(parsed)));
+      if (parsed.kind === "watch") call.markAsWatch();
       if (parsed.kind === "error") sendError(response, parsed);
       else if (mayAccess === undefined) served(parsed);
       else {

@@ -2,7 +2,7 @@
 import { ServerResponse } from "node:http";
 import { cleanPath, isBelow } from "../../core/v2store/index.ts";
 import { ClientMemory } from "../gateway/index.ts";
-import type { HttpAnswer } from "../http/index.ts";
+import { type HttpAnswer, OpenRequests } from "../http/index.ts";
 import { refusalError, sendError, sendText } from "./answers.ts";
 import { keep, readBody } from "./body.ts";
 import { hasBadEscape, unescaped } from "./form.ts";
@@ -18,6 +18,8 @@ const origin = /^https?:\/\/[^/?]*/i;
 const inTree = /^\/v2\/(?:keys|auth)/;
 
 export class V2Router {
+  /** All requests but watches. */
+  readonly open = new OpenRequests();
   readonly #context: V2Context;
   readonly #routes: readonly (readonly [prefix: string, route: V2Route])[];
   readonly #memory: ClientMemory;
@@ -63,6 +65,7 @@ export class V2Router {
       query,
       readBody: (bytesMax, done) => readBody(call, this.#memory, bytesMax, done),
       keep: (value, bytes) => keep(response, this.#memory, value, bytes),
+      markAsWatch: this.open.add(response),
     };
     const serve = (): void => {
       const { refusal } = this.#context.member;

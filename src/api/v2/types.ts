@@ -37,6 +37,8 @@ export interface V2Call {
    * the request was refused meanwhile. The caller must keep no other reference, so that a refusal frees the memory.
    */
   keep<T>(value: T, bytes: number): () => T | undefined;
+  /** A stop does not wait for a watch. */
+  markAsWatch(): void;
 }
 
 export type V2Route = (call: V2Call) => void;

@@ -113,6 +113,7 @@ class ThreadProgram {
     if (note.kind === "goAway") return this.#rpc.goAway();
     if (note.kind === "away") return this.#rpc.setAway(note.isAway);
     if (note.kind === "greeting") return this.#rpc.setGreetsLate(note.greetsLate);
+    if (note.kind === "dismiss") await this.#rpc.dismiss(note.noticeMs);
     if (note.kind === "drain") await this.#rpc.drain(note.timeoutMs, note.spared);
     if (note.kind === "close") {
       await this.#rpc.close();

@@ -35,6 +35,7 @@ export interface PassedSocket extends PortKind {
 /** Each of these is answered by a `done` note with the same number. */
 export type Question =
   | { readonly kind: "stats" }
+  | { readonly kind: "dismiss"; readonly noticeMs: number }
   | { readonly kind: "drain"; readonly timeoutMs: number; readonly spared: SparedCalls | undefined }
   | { readonly kind: "close" };
 

@@ -119,6 +119,14 @@ export class ClientThreads {
     for (const thread of this.#threads()) thread.setGreetsLate(greetsLate);
   }
 
+  /** `RpcServer.dismiss` on every thread. Stop the listeners first. A thread gets `timeoutMs` to answer. */
+  async dismiss(noticeMs: number, timeoutMs: number): Promise<void> {
+    this.#cancelTick?.();
+    const question = { kind: "dismiss", noticeMs } as const;
+    const answers = this.#threads().map((thread) => thread.ask(question, timeoutMs));
+    await Promise.all([this.rpc.dismiss(noticeMs), ...answers]);
+  }
+
   /** `RpcServer.drain` on every thread. Stop the listeners first. */
   async drain(timeoutMs: number, spared?: SparedCalls): Promise<void> {
     this.#cancelTick?.();

@@ -172,6 +172,11 @@ export class Connection implements FrameTarget, CallOwner {
     return this.#goingAway ? 0 : calls;
   }
 
+  /** Whether a unary call is being received, handled or answered. */
+  hasUnaryCall(): boolean {
+    return this.streams.all().some((call) => call.entry.method.kind === "unary");
+  }
+
   /** Sends GOAWAY. The connection closes after its last call. */
   drain(): void {
     if (this.dead || this.#goingAway) return;

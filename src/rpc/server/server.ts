@@ -25,6 +25,7 @@ import { sniff } from "./sniff.ts";
 import { TimerWheel } from "./timer-wheel.ts";
 
 const defaultDrainMs = 1000;
+const dismissPollMs = 10;
 
 /** A method whose calls get longer to finish in a drain. */
 export interface SparedCalls {
@@ -198,15 +199,28 @@ export class RpcServer {
   }
 
   /**
+   * Begins a drain, and cuts nothing. Resolves when no connection is left, or when `noticeMs` have passed and
+   * no unary call is left. A `drain` or `close` must follow, which also ends this wait. `noticeMs` must
+   * exceed the 100 ms for which a connection accepts calls after its GOAWAY.
+   */
+  async dismiss(noticeMs: number): Promise<void> {
+    this.#beginClosing();
+    await this.#emptied(noticeMs);
+    let busy = [...this.#connections];
+    for (;;) {
+      busy = busy.filter((connection) => connection.hasUnaryCall());
+      if (busy.length === 0) return;
+      await new Promise<void>((resolve) => this.clock.after(dismissPollMs, resolve));
+    }
+  }
+
+  /**
    * Graceful end: listeners close, every client gets GOAWAY, new calls are refused, running ones
    * may finish. Resolves when none is left, or after `timeoutMs` (default 1000) with the rest cut.
    * Connections that have a call of `spared.path` now are cut only after `spared.timeoutMs`.
    */
   async drain(timeoutMs: number = defaultDrainMs, spared?: SparedCalls): Promise<void> {
-    this.#closing = true;
-    for (const listener of this.#listeners) listener.stop();
-    for (const socket of this.#unknown) socket.destroy();
-    this.goAway();
+    this.#beginClosing();
     const kept = [...this.#connections].filter(({ streams }) =>
       streams.all().some((call) => call.path === spared?.path),
     );
@@ -216,6 +230,13 @@ export class RpcServer {
       await this.#emptied(spared.timeoutMs - timeoutMs);
     }
     await this.close();
+  }
+
+  #beginClosing(): void {
+    this.#closing = true;
+    for (const listener of this.#listeners) listener.stop();
+    for (const socket of this.#unknown) socket.destroy();
+    this.goAway();
   }
 
   /** Resolves when no connection is left, or after `timeoutMs`. */

@@ -294,11 +294,6 @@ export class Proposals {
     reply(this.#deps.refusals.refuse(cause));
   }
 
-  /** Fails future proposals only. */
-  refuseNew(): void {
-    this.#stopped = true;
-  }
-
   /** Fails all pending and future proposals. */
   stop(): void {
     this.#stopped = true;
