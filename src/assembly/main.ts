@@ -16,6 +16,7 @@ import {
   openFaults,
   openLogOutputs,
   type ProgramLogger,
+  settleLogs,
   TurnMeter,
 } from "../io/index.ts";
 import { errorOf, messageOf } from "../lib/caught.ts";
@@ -345,7 +346,7 @@ class ServerProcess {
       "cluster-version": member.clusterVersion ?? "to_be_decided",
     });
     this.#measures.turns = new TurnMeter(this.#logger);
-    if (this.#config.stepAside) logInBackground(() => member.hasPeers);
+    logInBackground();
     member.start();
     this.#compactor = new Compactor(member, this.#clock, this.#logger, this.#config.autoCompaction);
     this.#compactor.start();
@@ -475,6 +476,7 @@ class ServerProcess {
     this.#logger.info("closing etcd server", { name, "data-dir": dataDir });
     await this.#closeAll();
     this.#logger.info("closed etcd server", { name, "data-dir": dataDir });
+    await settleLogs();
   }
 
   async #closeAll(): Promise<void> {

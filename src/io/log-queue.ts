@@ -2,6 +2,7 @@
 // event loop (src/server/DESIGN.md#never-blocking).
 
 import { write, writeSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
 
 /** Lines beyond this are dropped, and counted in a line of their own. */
 const queuedBytesMax = 4 << 20;
@@ -14,17 +15,23 @@ const settleMs = 50;
 const hungMs = 1000;
 
 const busy = new Set<LogQueue>();
-let mustNotBlock = (): boolean => false;
+let mustNotBlock = false;
 
-/** From now on, lines go through the thread pool whenever `condition` holds. */
-export function logInBackground(condition: () => boolean): void {
-  mustNotBlock = condition;
+/** From now on, lines go through the thread pool. */
+export function logInBackground(): void {
+  mustNotBlock = true;
   process.once("exit", flushLogs);
+}
+
+/** Gives the waiting lines a moment to be written, so that `flushLogs` usually has nothing to wait for. */
+export async function settleLogs(): Promise<void> {
+  const endMs = performance.now() + settleMs;
+  while (busy.size > 0 && performance.now() < endMs) await pause(1);
 }
 
 /** Writes the waiting lines with blocking calls. Call it just before the process ends by a signal. */
 export function flushLogs(): void {
-  mustNotBlock = () => false;
+  mustNotBlock = false;
   if (busy.size === 0) return;
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, settleMs);
   for (const queue of busy) queue.flush();
@@ -45,7 +52,7 @@ export class LogQueue {
 
   add(line: Buffer): void {
     const isBusy = busy.has(this);
-    if (!isBusy && !mustNotBlock()) writeOrDrop(this.#fdFor(line.length), line);
+    if (!isBusy && !mustNotBlock) writeOrDrop(this.#fdFor(line.length), line);
     else if (this.#bytes >= queuedBytesMax) this.#dropped++;
     else {
       this.#lines.push(line);

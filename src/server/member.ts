@@ -157,9 +157,6 @@ export class Member implements TransportHandler {
   get isLeader(): boolean {
     return this.#parts.node.isLeader;
   }
-  get hasPeers(): boolean {
-    return this.#parts.node.hasPeers;
-  }
   get isClosed(): boolean {
     return this.#parts.state.isClosed;
   }

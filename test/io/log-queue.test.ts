@@ -19,7 +19,7 @@ async function logging(t: TestContext, program: string) {
   execFileSync("mkfifo", [pipe]);
   const source = `import { logInBackground, openLogOutputs } from "${io}";
     const write = openLogOutputs([process.argv[1]], undefined);
-    logInBackground(() => true);
+    logInBackground();
     ${program}`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", source, pipe]);
   t.after(() => child.kill("SIGKILL"));

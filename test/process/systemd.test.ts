@@ -66,5 +66,7 @@ test("a socket of the service manager that is not there does not keep a member f
   const [member] = (await createMembers({ name: "notify", command }, folder, 1)) as [Member];
   stack.use(member).start();
   await member.ready();
-  assert.match(member.logTail(), /failed to notify systemd for readiness.*ENOENT/);
+  await until("the warning", () =>
+    /failed to notify systemd for readiness.*ENOENT/.test(member.log()),
+  );
 });
