@@ -278,7 +278,8 @@ export class Proposals {
     if (state.isClosed && changesData(r)) return "Closed";
     // Only root can add users and roles, so nobody else may raise the alarm by trying.
     const cost = costBytes(r) || (store.checkAdmin(who) ? 0 : authCostBytes(store, r));
-    if (space.exceedsQuota(cost)) return "NoSpace";
+    if (space.exceedsQuota(cost))
+      return space.awaitsCompaction(cost) ? "NoRoomForTenant" : "NoSpace";
     const isFirst = options.prioritizesRevocations === true && r.leaseRevoke !== undefined;
     // The flood of one connection must not get the others refused.
     const othersWrites = pending.count - (account?.client.writes.count ?? 0);
@@ -300,10 +301,13 @@ export class Proposals {
     this.#deps.pending.failAll(new EtcdError("Stopped"));
   }
 
-  /** Whether an entry exceeds the quota when it is applied. Only keys count then. */
+  /** Whether an entry raises NOSPACE when it is applied. Only keys count then. */
   isOverQuota(request: rpcpb.InternalRaftRequest): boolean {
     const { space, state } = this.#deps;
-    return space.exceedsQuota(costBytes(request), state.backend.meta.logicalBytes);
+    const cost = costBytes(request);
+    return (
+      space.exceedsQuota(cost, state.backend.meta.logicalBytes) && !space.awaitsCompaction(cost)
+    );
   }
 
   /** Raises NOSPACE unless it is already active or proposed. */

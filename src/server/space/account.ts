@@ -8,6 +8,11 @@ export type BudgetName = (typeof budgetNames)[number];
 /** Bytes of each budget. */
 export type Space = Record<BudgetName, number>;
 
+/** From this share of a budget on, the leader compacts its history. */
+export const compactedShare = 0.75;
+/** A row takes at most this much more than `KvStore.liveRowBytes` counts for it. */
+const rowSlackBytes = 40;
+
 /** A lower bound of what the lessor keeps. */
 const lessorBytes = (leases: number, leasedKeys: number): number => leases * 250 + leasedKeys * 80;
 
@@ -51,5 +56,17 @@ export class SpaceAccount {
 
   exceedsQuota(costBytes: number, usedBytes = this.usedBytes("quota")): boolean {
     return costBytes > 0 && usedBytes + costBytes >= this.limits.quota;
+  }
+
+  /**
+   * Whether the leader's compaction will make room for a request that exceeds the quota. NOSPACE would then
+   * stop all tenants for one tenant's history, or because this member alone is late with a compaction.
+   */
+  awaitsCompaction(costBytes: number): boolean {
+    const { kv, backend, alarms } = this.#state;
+    if (kv.quotas?.rules.isEnforcing !== true || !alarms.none) return false;
+    const currentBytes = kv.liveRowBytes + kv.keyCount * rowSlackBytes;
+    const historyBytes = backend.meta.logicalBytes - currentBytes;
+    return this.usedBytes("quota") - historyBytes + costBytes < compactedShare * this.limits.quota;
   }
 }

@@ -82,8 +82,8 @@ const budgets = [
     keys: 1,
     bytes: 200_000,
     writers: 64,
-    // The writes under way are 38 % of this quota. Through several members, they raise NOSPACE if
-    // one lags (src/server/space/DESIGN.md#limits). test/server/space/room.test.ts has several.
+    // The writes under way are 38 % of this quota. Through several members, the quiet tenant is shed
+    // too if one lags (src/server/space/DESIGN.md#limits). The tests in test/server/space have several.
     endpoints: 1,
   },
   {
