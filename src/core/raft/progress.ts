@@ -33,6 +33,8 @@ export class Progress {
   reading: LogRead | undefined;
   isLearner: boolean;
   readonly inflights: Inflights;
+  /** In state probe: the entries at `next` were sent, and the member has not rejected them. */
+  #hasProbed = false;
 
   constructor(
     id: MemberId,
@@ -80,6 +82,11 @@ export class Progress {
     return this.state === "snapshot" || this.flowPaused || this.reading !== undefined;
   }
 
+  /** Only an empty MsgApp may be sent. A probe's window is one message. */
+  isWindowFull(): boolean {
+    return this.state === "probe" ? this.#hasProbed : this.inflights.full();
+  }
+
   /** Accounts for a MsgApp with `count` entries of `bytes`. */
   sentEntries(count: number, bytes: number): void {
     assert(this.state !== "snapshot", "a MsgApp was sent to a follower that awaits a snapshot");
@@ -88,10 +95,10 @@ export class Progress {
         this.next = asIndex(this.next + count);
         this.inflights.add(this.next - 1, bytes);
       }
-      this.flowPaused = this.inflights.full();
     } else if (count > 0) {
-      this.flowPaused = true;
+      this.#hasProbed = true;
     }
+    this.flowPaused = this.isWindowFull();
   }
 
   /** Whether sending `commit` could raise the follower's commit index. */
@@ -120,6 +127,7 @@ export class Progress {
     this.next = asIndex(Math.max(Math.min(rejected, matchHint + 1), this.match + 1));
     this.#regressSentCommit();
     this.flowPaused = false;
+    this.#hasProbed = false;
     return true;
   }
 
@@ -129,6 +137,7 @@ export class Progress {
 
   #enter(state: ProgressState): void {
     this.state = state;
+    this.#hasProbed = false;
     this.flowPaused = false;
     this.reading = undefined;
     this.pendingSnapshot = asIndex(0);

@@ -298,9 +298,8 @@ export class Raft {
     }
     // A full window still allows an empty message. Otherwise, losing all in-flight messages would
     // stop replication forever.
-    const throttled = pr.state === "replicate" && pr.inflights.full();
     const entries =
-      throttled || pr.next > log.lastIndex
+      pr.isWindowFull() || pr.next > log.lastIndex
         ? noEntries
         : log.slice(pr.next, log.lastIndex, this.limits.maxMessageBytes);
     if (entries.length === 0 && !sendIfEmpty) return false;
@@ -329,7 +328,7 @@ export class Raft {
   #maybeReadLog(pr: Progress, sendIfEmpty: boolean): boolean {
     if (!pr.recentActive) return false;
     const room = pr.state === "probe" ? 1 : Math.max(0, this.#readBytes - pr.inflights.bytes);
-    const maxBytes = pr.inflights.full() ? 0 : room;
+    const maxBytes = pr.isWindowFull() ? 0 : room;
     if (maxBytes === 0 && !sendIfEmpty) return false;
     const last = (this.log.firstIndex - 1) as Index;
     pr.reading = { to: pr.id, after: (pr.next - 1) as Index, last, maxBytes };
