@@ -9,6 +9,12 @@ import { type PeerAgents, startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
 import type { PeerStatus, UrlPicker } from "./status.ts";
 
+/**
+ * A post gets one more read timeout for each of these. Its body may still be in the kernel's buffer, from where
+ * no progress shows. Four posts at a time then pass a link of 0.5 Mbit/s.
+ */
+const bytesPerTimeout = 64 << 10;
+
 /** What a peer's answer to a POST means (rafthttp util.go checkPostResponse). */
 export type PostResult = "taken" | "removed" | PostFailure;
 
@@ -106,7 +112,8 @@ export class Pipeline {
           "Content-Length": body.byteLength,
         },
       });
-      sent.setTimeout(this.#settings.times.readTimeoutMs, () => {
+      const timeouts = 1 + Math.floor(body.byteLength / bytesPerTimeout);
+      sent.setTimeout(timeouts * this.#settings.times.readTimeoutMs, () => {
         sent.destroy(new Error("no answer within the read timeout"));
       });
       sent.on("error", (e: NodeJS.ErrnoException) => {

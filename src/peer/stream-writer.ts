@@ -2,7 +2,7 @@
 
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Message } from "../core/raft/index.ts";
+import { type Message, MessageType } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import type { Cancel } from "../ports/index.ts";
 import { messageCost, StreamEncoder, type StreamKind } from "./frames.ts";
@@ -21,6 +21,29 @@ function closeChunk(b: Buffer): void {
   b.write("\r\n", b.byteLength - chunkTail, "latin1");
 }
 
+/** A full socket's count of `bytesTaken`, and how long it has not changed. */
+interface Stall {
+  readonly taken: number;
+  readonly forMs: number;
+}
+
+/** The part of Node's stream handles in use. A TLS handle has the TCP handle as `_parent`. */
+interface SocketHandle {
+  readonly _parent?: SocketHandle;
+  readonly bytesWritten: number;
+  readonly writeQueueSize: number;
+}
+
+/**
+ * The bytes that the kernel has taken from the socket. Node's public counters, and those of a TLS handle, move only
+ * when a whole write has ended. Smaller writes would show progress too, but TLS takes a turn for each.
+ */
+function bytesTaken(socket: Socket): number {
+  const handle = (socket as Socket & { _handle: SocketHandle | null })._handle;
+  const lowest = handle?._parent ?? handle;
+  return lowest === null ? 0 : lowest.bytesWritten - lowest.writeQueueSize;
+}
+
 /**
  * The messages before a `flush` share one write. While the socket is full they are queued, up
  * to the limits. Chunks are framed here and written directly to the socket, because Node would
@@ -37,8 +60,8 @@ export class StreamWriter {
   #encoder: StreamEncoder;
   #queue: Message[] = [];
   #queuedBytes = 0;
-  /** When the socket's buffer filled up. Undefined while it accepts writes. */
-  #fullSince: number | undefined;
+  /** Nothing is written from when the socket's buffer fills up until it has drained. */
+  #isFull = false;
   #cancelTick: Cancel | undefined;
 
   constructor(kind: StreamKind, to: MemberId, settings: Settings, onLost: () => void) {
@@ -61,7 +84,7 @@ export class StreamWriter {
     this.#encoder = new StreamEncoder(this.#kind);
     this.#socket?.on("drain", () => {
       if (this.#response !== response) return;
-      this.#fullSince = undefined;
+      this.#isFull = false;
       this.flush();
     });
     response.on("close", () => {
@@ -69,11 +92,12 @@ export class StreamWriter {
       this.close();
       this.#onLost();
     });
-    this.#tick(response);
+    this.#tick(response, undefined);
   }
 
   /** Queues a message for `flush`; false when it had to be dropped. Only while open. */
   send(m: Message): boolean {
+    if (this.#isFull) this.#dropNoticeBefore(m);
     const cost = messageCost(m);
     const { queuedMessages, queuedBytes } = this.#settings.limits;
     if (this.#queue.length >= queuedMessages) return false;
@@ -92,13 +116,24 @@ export class StreamWriter {
     this.#cancelTick = undefined;
     this.#queue = [];
     this.#queuedBytes = 0;
-    this.#fullSince = undefined;
+    this.#isFull = false;
     response?.destroy();
   }
 
   /** Writes the queue until it is empty or the socket is full. */
   flush(): void {
-    while (this.#queue.length > 0 && this.#fullSince === undefined) this.#writeBatch();
+    while (this.#queue.length > 0 && !this.#isFull) this.#writeBatch();
+  }
+
+  /**
+   * A MsgApp says all that an empty one before it says. Raft's window does not count empty ones, so on a narrow
+   * link they would overflow the queue, and Raft would send its whole window again.
+   */
+  #dropNoticeBefore(m: Message): void {
+    const last = this.#queue.at(-1);
+    if (m.type !== MessageType.MsgApp || last?.type !== m.type || last.entries.length > 0) return;
+    this.#queue.pop();
+    this.#queuedBytes -= messageCost(last);
   }
 
   #writeBatch(): void {
@@ -119,22 +154,27 @@ export class StreamWriter {
     if (socket === undefined || socket.destroyed) return; // the close event will follow
     closeChunk(bytes);
     this.#settings.metrics.sent(this.#to, bytes.byteLength - chunkHead - chunkTail);
-    if (!socket.write(bytes)) this.#fullSince ??= this.#settings.clock.nowMs();
+    if (!socket.write(bytes)) this.#isFull = true;
   }
 
-  /** Sends keep-alives, and closes a connection that stays full beyond the write timeout. */
-  #tick(response: ServerResponse): void {
+  /**
+   * Sends keep-alives, and closes a full connection that takes no byte within the write timeout. That time is counted
+   * in ticks, so that a pause of this process is not blamed on the peer.
+   */
+  #tick(response: ServerResponse, last: Stall | undefined): void {
     const { clock, times } = this.#settings;
-    const everyMs = Math.min(times.readTimeoutMs, times.writeTimeoutMs) / 3;
+    const everyMs = Math.ceil(Math.min(times.readTimeoutMs, times.writeTimeoutMs) / 3);
     this.#cancelTick = clock.after(everyMs, () => {
       if (this.#response !== response) return;
-      const full = this.#fullSince;
-      if (full !== undefined && clock.nowMs() - full > times.writeTimeoutMs) {
-        response.destroy();
+      if (!this.#isFull) {
+        this.#write(this.#encoder.heartbeat(chunkHead, chunkTail));
+        this.#tick(response, undefined);
         return;
       }
-      if (full === undefined) this.#write(this.#encoder.heartbeat(chunkHead, chunkTail));
-      this.#tick(response);
+      const taken = bytesTaken(this.#socket as Socket);
+      const forMs = taken === last?.taken ? last.forMs + everyMs : 0;
+      if (forMs >= times.writeTimeoutMs) response.destroy();
+      else this.#tick(response, { taken, forMs });
     });
   }
 }
