@@ -20,7 +20,7 @@ export interface PeerEvents {
   messages(messages: Message[]): void;
   unreachable(id: MemberId): void;
   removed(): void;
-  streamLost(id: MemberId): void;
+  hungUp(id: MemberId): void;
 }
 
 /** Another member of the cluster and every connection with it (rafthttp peer.go). */
@@ -42,8 +42,7 @@ export class Peer {
     this.#settings = settings;
     this.#events = events;
     this.#picker = new UrlPicker(urls);
-    const hasStream = (): boolean => Object.values(this.#readers).some((r) => r.isOpen);
-    this.#status = new PeerStatus(id, settings, hasStream);
+    this.#status = new PeerStatus(id, settings, () => this.#isReading());
     this.#agents = new PeerAgents(settings.limits.pipelinePosts, settings.times.keptIdleMs);
     const parts: PostParts = {
       picker: this.#picker,
@@ -118,6 +117,10 @@ export class Peer {
     this.#status.deactivate("peer closed");
   }
 
+  #isReading(): boolean {
+    return this.#readers.msgapp.isOpen || this.#readers.message.isOpen;
+  }
+
   #dropped(): void {
     this.#settings.metrics.sendFailed(this.#id);
     this.#events.unreachable(this.#id);
@@ -145,9 +148,10 @@ export class Peer {
             fields,
           );
         },
-        lost: (reason) => {
+        lost: (reason, closedBy) => {
           this.#streamEnded(kind, "reader", reason);
-          if (kind === "msgapp") this.#events.streamLost(this.#id);
+          // A silent peer may only be paused, and a live one closes a single stream that is stuck.
+          if (closedBy === "peer" && !this.#isReading()) this.#events.hungUp(this.#id);
         },
       },
     });

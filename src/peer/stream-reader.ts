@@ -25,8 +25,8 @@ interface ReaderEvents {
   /** Messages of one chunk, in order. */
   messages(messages: Message[]): void;
   opened(): void;
-  /** An open stream ended, for any reason. */
-  lost(reason: string): void;
+  /** An open stream ended. The peer's side closed it, or this member did. */
+  lost(reason: string, closedBy: "peer" | "us"): void;
   /** The peer reports that this member was removed. */
   removed(): void;
   /** Whether this member has admitted the peer's own stream. */
@@ -42,6 +42,8 @@ export class MessageStreamReader {
   readonly #events: ReaderEvents;
   #request: ClientRequest | undefined;
   #isOpen = false;
+  /** This member has cut the connection in use. */
+  #isCut = false;
   #retryMs: number;
   #cancelRetry: Cancel | undefined;
   #cancelDial: Cancel | undefined;
@@ -78,6 +80,7 @@ export class MessageStreamReader {
       ...this.#settings.dial,
     });
     this.#request = sent;
+    this.#isCut = false;
     const giveUpAfter = (ms: number): void => {
       this.#cancelDial?.();
       this.#cancelDial = this.#settings.clock.after(ms, () =>
@@ -125,7 +128,12 @@ export class MessageStreamReader {
 
   /** Drops the connection in use, so that the next dial goes to new URLs. */
   redial(): void {
-    this.#request?.destroy(new Error("peer URLs changed"));
+    this.#cut(new Error("peer URLs changed"));
+  }
+
+  #cut(error: Error): void {
+    this.#isCut = true;
+    this.#request?.destroy(error);
   }
 
   #read(sent: ClientRequest, response: IncomingMessage): void {
@@ -138,7 +146,7 @@ export class MessageStreamReader {
     this.#status.activate();
     this.#events.opened();
     sent.setTimeout(times.readTimeoutMs, () => {
-      sent.destroy(new Error("nothing received within the read timeout"));
+      this.#cut(new Error("nothing received within the read timeout"));
     });
     response.on("data", (chunk: Buffer) => {
       if (this.#request !== sent) return;
@@ -146,7 +154,7 @@ export class MessageStreamReader {
       try {
         decoder.push(chunk, messages);
       } catch (e) {
-        sent.destroy(errorOf(e));
+        this.#cut(errorOf(e));
       }
       metrics.received(this.#from, chunk.length);
       const kept = messages.filter(() => typeof faults.hit("raftDropHeartbeat") !== "string");
@@ -190,7 +198,7 @@ export class MessageStreamReader {
     const wasOpen = this.#isOpen;
     this.#isOpen = false;
     if (this.#closed) return;
-    if (wasOpen) this.#events.lost(reason);
+    if (wasOpen) this.#events.lost(reason, this.#isCut ? "us" : "peer");
     else {
       this.#picker.unreachable(url);
       this.#status.deactivate(`failed to dial ${hexId(this.#from)} on ${this.#kind} (${reason})`);

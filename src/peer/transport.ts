@@ -34,8 +34,8 @@ export class Transport {
       removed: () => {
         if (!this.#closed) settings.handler.onRemoved();
       },
-      streamLost: (id) => {
-        if (!this.#closed) settings.handler.onStreamLost?.(id);
+      hungUp: (id) => {
+        if (!this.#closed) settings.handler.onHungUp?.(id);
       },
     };
     this.#receiver = new Receiver(settings, {

@@ -57,8 +57,8 @@ export interface PeerHandler {
   ): Promise<void>;
   /** A peer says that we were removed from the cluster: the server stops. May come repeatedly. */
   onRemoved(): void;
-  /** The MsgApp stream from this member broke. Its process or machine may be down. */
-  onStreamLost?(id: MemberId): void;
+  /** This member has closed the last stream from it, as the end of its process does. Silence is not reported. */
+  onHungUp?(id: MemberId): void;
 }
 
 /** A copy of Quoin's files has a path of its own, so that etcd and older releases cannot take it for a bbolt file. */
@@ -98,7 +98,7 @@ export interface PeerTimes {
   readonly dialTimeoutMs: number;
   /** Close a stream after this long without incoming data (5000). It also bounds a connected dial. */
   readonly readTimeoutMs: number;
-  /** Close a stream that has accepted no data for this long (5000). */
+  /** Close a full stream that has taken no byte for this long (5000). */
   readonly writeTimeoutMs: number;
   /** Delay before the first redial (100). It doubles up to `dialRetryMaxMs`. */
   readonly dialRetryMs: number;

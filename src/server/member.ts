@@ -424,7 +424,7 @@ export class Member implements TransportHandler {
     this.#parts.node.reportUnreachable(id);
   }
 
-  onStreamLost(id: MemberId): void {
+  onHungUp(id: MemberId): void {
     this.leadership.lost(id);
   }
 

@@ -39,8 +39,8 @@ export interface TransportHandler {
   onMessages(messages: Message[]): void;
   isRemoved(id: MemberId): boolean;
   onUnreachable(id: MemberId): void;
-  /** The stream on which member `id` sends log entries has closed. */
-  onStreamLost(id: MemberId): void;
+  /** Member `id` has closed its streams, as the end of its process does. */
+  onHungUp(id: MemberId): void;
   onSnapshotSent(id: MemberId, ok: boolean): void;
   openSnapshot(message: Message): Promise<OutgoingSnapshot>;
   receiveSnapshot(

@@ -119,7 +119,7 @@ export class Rig {
       onRemoved: () => {
         this.removedCalls++;
       },
-      onStreamLost: (id) => this.lost.push(id),
+      onHungUp: (id) => this.lost.push(id),
     };
   }
 }

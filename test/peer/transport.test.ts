@@ -14,10 +14,10 @@ import { hexId, type Index, memberId, type Term } from "../../src/core/types.ts"
 import { createClock } from "../../src/io/index.ts";
 import { askPeer, type PeerRequest } from "../../src/peer/index.ts";
 import { endSilentBody } from "../../src/peer/requests.ts";
-import type { Clock } from "../../src/ports/index.ts";
+import type { Clock, Logger } from "../../src/ports/index.ts";
 import { raftpb } from "../../src/proto/index.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
-import { entries, holds, message, one, pair, Rig, testCluster, two } from "./rig.ts";
+import { entries, holds, message, one, pair, quiet, Rig, testCluster, two } from "./rig.ts";
 
 const app = (from: number, n: number, bytes = 10) =>
   message({
@@ -402,7 +402,7 @@ test("a peer that takes nothing is cut off after the read timeout", async () => 
   await a.close();
 });
 
-test("a silent stream is redialled after the read timeout", async () => {
+test("a silent stream is redialled after the read timeout, and is no sign of its peer's end", async () => {
   const sockets: Socket[] = [];
   const server = createServer((s) => {
     sockets.push(s);
@@ -415,10 +415,37 @@ test("a silent stream is redialled after the read timeout", async () => {
   const a = await new Rig(one, testCluster, [], { times }).listen();
   a.transport.addPeer(two, [`http://127.0.0.1:${port}`]);
   await holds(() => sockets.length >= 6);
-  assert.ok(a.lost.includes(two));
   await a.close();
   for (const s of sockets) s.destroy();
   server.close();
+  assert.deepEqual(a.lost, []);
+});
+
+test("a peer has hung up only when it has closed both streams", async (t) => {
+  const streams: ServerResponse[] = [];
+  const peer = createHttpServer((asked, response) => {
+    if (asked.url?.startsWith("/raft/stream/msgapp")) streams.push(response);
+    response.flushHeaders();
+  });
+  await once(peer.listen(0, "127.0.0.1"), "listening");
+  let opened = 0;
+  const info: Logger["info"] = (msg) => {
+    if (msg.startsWith("established")) opened++;
+  };
+  const logger: Logger = { ...quiet, info, child: () => logger };
+  const a = new Rig(one, testCluster, [], { logger, times: { readTimeoutMs: 600_000 } });
+  t.after(() => a.close().then(() => peer.close().closeAllConnections()));
+  const url = `http://127.0.0.1:${(peer.address() as AddressInfo).port}`;
+  a.transport.addPeer(two, [url]);
+  await holds(() => opened === 2);
+  streams[0]?.destroy();
+  await holds(() => opened === 3);
+  a.transport.updatePeer(two, [url]);
+  await holds(() => opened === 5);
+  assert.deepEqual(a.lost, []);
+  peer.closeAllConnections();
+  await holds(() => a.lost.length > 0);
+  assert.deepEqual(a.lost, [two]);
 });
 
 test("a request for a stream that its peer has given up does not replace the open one", async (t) => {

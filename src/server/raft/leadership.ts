@@ -121,8 +121,9 @@ export class Leadership {
   }
 
   /**
-   * Called when a peer's stream closes. If the peer is the leader, its process has probably ended,
-   * so campaign without waiting for the election timeout. A pre-vote cannot disturb a live leader.
+   * Called when a peer has closed its streams. If it is the leader, its process has probably ended,
+   * so campaign without waiting for the election timeout. Never call this on mere silence: a majority
+   * that forgets a live leader deposes it, in spite of the pre-vote.
    */
   lost(id: MemberId): void {
     if (id !== this.#leader || this.#stopped) return;

@@ -140,7 +140,7 @@ export class Wire implements Transport {
   /** The process of a peer is gone, and its kernel has closed the connections. */
   peerDied(slot: number): void {
     for (const [id, peer] of this.#peers) {
-      if (peer.slot === slot) this.#handler?.onStreamLost(id);
+      if (peer.slot === slot) this.#handler?.onHungUp(id);
     }
   }
 
