@@ -1,4 +1,4 @@
-// Resolves peers' names, and falls back on the last answer while the resolver is slow.
+// Resolves peers' names, and falls back on the last answer while the resolver is slow or fails.
 
 import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
@@ -19,7 +19,8 @@ const system: Resolve = (name, options) =>
 
 /**
  * The system's resolver runs in the thread pool, which a hung disk can fill. A sick member must still reach
- * its peers. A stale address does no harm, because each answer names its cluster.
+ * its peers, and so must one whose DNS server is down. A stale address does no harm, because each answer names
+ * its cluster. Only the answer that a name does not exist ends the use of its last address.
  */
 export function withKnownAddresses(resolve: Resolve = system): LookupFunction {
   const known = new Map<string, LookupAddress[]>();
@@ -33,13 +34,17 @@ export function withKnownAddresses(resolve: Resolve = system): LookupFunction {
       if (known.set(key, all).size > namesMax) known.delete(known.keys().next().value as string);
       result.resolve(all);
     };
+    const fallBack = (error: NodeJS.ErrnoException): void => {
+      if (last !== undefined && error.code !== "ENOTFOUND") remember(last);
+      else result.reject(error);
+    };
     resolve(name, options)
       .finally(() => {
         clearTimeout(timer);
         running.delete(key);
         known.delete(key);
       })
-      .then(remember, result.reject);
+      .then(remember, fallBack);
     running.set(key, result.promise);
     return result.promise;
   };

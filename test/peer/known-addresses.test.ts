@@ -4,7 +4,9 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { withKnownAddresses } from "../../src/peer/known-addresses.ts";
 
-test("a resolver that hangs is asked once, and the last address serves meanwhile", async () => {
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+
+test("the last address serves while the resolver hangs or fails, and a hung one is asked once", async () => {
   const asked: PromiseWithResolvers<LookupAddress[]>[] = [];
   const lookup = withKnownAddresses(() => {
     const answer = Promise.withResolvers<LookupAddress[]>();
@@ -24,11 +26,14 @@ test("a resolver that hangs is asked once, and the last address serves meanwhile
   assert.equal(await answered("127.0.0.1"), "127.0.0.1");
   assert.equal(await answered("127.0.0.2"), "127.0.0.2");
   assert.deepEqual([await find(), await find(), asked.length], ["127.0.0.2", "127.0.0.2", 3]);
-  await answered(new Error("ENOTFOUND"));
+  await answered(failure("EAI_AGAIN"));
   await setImmediate();
+  assert.equal(await answered(failure("EAI_AGAIN")), "127.0.0.2");
+  assert.equal(await answered(failure("EAI_AGAIN")), "127.0.0.2");
+  assert.equal(await answered(failure("ENOTFOUND")), "ENOTFOUND");
   assert.equal(
-    await answered(new Error("ENOTFOUND")),
-    "ENOTFOUND",
+    await answered(failure("EAI_AGAIN")),
+    "EAI_AGAIN",
     "a name that is gone is forgotten",
   );
 });
