@@ -79,7 +79,7 @@ const archiverCalls = { path: "/quoinpb.Archive/Follow", timeoutMs: 2500 };
 /** After a stop signal, a member that is still starting exits within this time. */
 const startEndMs = 250;
 const trialDelayMsMax = 2000;
-/** Connections to each peer that are kept for frequent requests. Further requests wait for one. */
+/** Idle connections to each peer that are kept for frequent requests. */
 const keptPeerSockets = 8;
 /** An idle connection closes long before the peer's timeout. */
 const keptPeerIdleMs = 4000;

@@ -166,16 +166,17 @@ export async function* fetchMembers(
 }
 
 /**
- * Keep-alive connections to one peer. `idleMs` must be shorter than the peer's idle timeout,
- * because a request is lost if the peer closes the connection at the same moment.
+ * Keep-alive connections, at most `maxFreeSockets` idle ones to each peer. No request waits for another's
+ * connection, because a peer may hold a request for seconds. `idleMs` must be shorter than the peer's idle
+ * timeout, because a request is lost if the peer closes the connection at the same moment.
  */
 export class PeerAgents {
   readonly plain: Agent;
   readonly #kept: AgentOptions;
   readonly #secure = new Map<string, SecureAgent>();
 
-  constructor(maxSockets: number, idleMs: number) {
-    this.#kept = { keepAlive: true, maxSockets, timeout: idleMs };
+  constructor(maxFreeSockets: number, idleMs: number) {
+    this.#kept = { keepAlive: true, maxFreeSockets, timeout: idleMs };
     this.plain = new Agent(this.#kept);
   }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { createServer as createPlainServer } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
@@ -33,11 +34,24 @@ test("requests with TLS share a connection, but not across names or a renewal", 
   const ask = (host = "127.0.0.1"): Promise<unknown> =>
     askPeer(`https://${host}:${port}`, { path: "/", timeoutMs: 60_000, tls, agents });
 
-  await Promise.all([ask(), ask()]);
+  await ask();
   await ask();
   assert.deepEqual(shown, ["first"]);
   writePair(dir.path, "own", leaf(ca, { commonName: "renewed" }));
   await ask();
   assert.deepEqual(shown, ["first", "renewed"]);
   await assert.rejects(ask("localhost"), /failed to verify certificate/);
+});
+
+test("a request that the peer holds delays no other", async () => {
+  await using server = createPlainServer((asked, response) => {
+    if (asked.url !== "/held") response.end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const agents = new PeerAgents(1, 60_000);
+  const ask = (path: string): Promise<string> =>
+    askPeer(url, { path, timeoutMs: 60_000, agents }).then(() => path);
+  assert.equal(await Promise.race([ask("/held"), ask("/other")]), "/other");
+  agents.destroy();
 });

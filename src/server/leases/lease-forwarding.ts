@@ -1,6 +1,6 @@
 /**
- * A follower's lease requests to the leader. etcd's routes take one lease, and each request opens a
- * connection. Quoin's route takes many renewals, on a connection that is kept:
+ * A follower's lease requests to the leader. They use kept connections, which need neither DNS nor a
+ * handshake. etcd's routes take one lease. Quoin's route takes many renewals:
  *
  *     POST /quoin/leases    request   lease ID, int64 big-endian, for each renewal
  *                           response  TTL in seconds, the same way and in the same order
@@ -96,7 +96,7 @@ export class LeaseForwarder {
     const body = Buffer.alloc(renewals.length * fieldBytes);
     for (const [i, { id }] of renewals.entries()) body.writeBigInt64BE(id, i * fieldBytes);
     this.#unanswered.add(renewals);
-    const answer = await this.#ask(leader, { path: "/quoin/leases", body, keepAlive: true });
+    const answer = await this.#ask(leader, { path: "/quoin/leases", body });
     if (!this.#unanswered.delete(renewals)) return;
     if (this.#waiting.length > 0) this.#schedule(leader);
     if (answer === undefined) {
@@ -113,7 +113,7 @@ export class LeaseForwarder {
     }
   }
 
-  /** The leader may hold this request for seconds, so it does not take a kept connection. */
+  /** The leader may hold this request for seconds. */
   #renewOne(leader: MemberRecord, id: LeaseId, reply: Reply<number>): void {
     const body = rpcpb.encodeLeaseKeepAliveRequest({ id });
     this.#askForLease(leader, "/leases", body, reply, (bytes) =>
@@ -140,12 +140,17 @@ export class LeaseForwarder {
   /** Resolves to the first answer with status 200 or 404, or to undefined. Never rejects. */
   async #ask(
     leader: MemberRecord,
-    request: { readonly path: string; readonly body: Uint8Array; readonly keepAlive?: boolean },
+    request: { readonly path: string; readonly body: Uint8Array },
   ): Promise<PeerAnswer | undefined> {
     const { askPeer, timeoutMs } = this.#options;
     for (const url of leader.peerURLs) {
       try {
-        const answer = await askPeer(url, { method: "POST", timeoutMs, ...request });
+        const answer = await askPeer(url, {
+          method: "POST",
+          timeoutMs,
+          keepAlive: true,
+          ...request,
+        });
         if (answer.status === 200 || answer.status === 404) return answer;
       } catch {
         // The next URL may answer.

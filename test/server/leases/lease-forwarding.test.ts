@@ -100,6 +100,22 @@ test("a leader change also ends the requests on etcd's routes", async () => {
   assert.deepEqual(codes, ["LeaderChanged", "LeaderChanged"]);
 });
 
+test("all lease requests use kept connections, which work while DNS fails", async () => {
+  const kept: string[] = [];
+  const forwarder = new LeaseForwarder({
+    clock: createClock(),
+    timeoutMs: 7000,
+    askPeer: (_, { path, keepAlive }) => {
+      if (keepAlive === true) kept.push(path);
+      return Promise.resolve({ status: 404, headers: {}, body: new Uint8Array() });
+    },
+  });
+  forwarder.renew(memberOf(1n), 1n as LeaseId, () => undefined);
+  forwarder.timeToLive(memberOf(1n), 1n as LeaseId, false, () => undefined);
+  await twoTurns();
+  assert.deepEqual(kept, ["/leases/internal", "/quoin/leases", "/leases"]);
+});
+
 test("renewBatch() refuses a body that is not a list of IDs", () => {
   assert.equal(renewBatch(new Uint8Array(9), Number), undefined);
 });
