@@ -3533,6 +3533,7 @@ spec:
                     heedsPromote: {type: boolean, description: "This standby was seen without standby.promote, so that field is not left over."}
                     yields: {type: boolean, description: "This side has given up writes, and the storage may not show that yet."}
                     lastTurn: {type: integer, format: int64, description: "The highest turn that the storage had when the data was chosen."}
+                    scope: {type: string, description: "The other side and the storage for which lastTurn counts."}
                 turn:
                   description: This side's last claim of a turn in its pair. The side with the newest turn may serve.
                   type: object

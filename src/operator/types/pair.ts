@@ -26,6 +26,8 @@ export interface PairStatus {
   readonly heedsPromote?: boolean;
   /** The highest turn that the look-up saw when it chose the data. */
   readonly lastTurn?: number;
+  /** Of `lastTurn`. See `turnScope`. */
+  readonly scope?: string;
 }
 
 /** This side's last claim. Without `number`, it has yet to be made or read. */

@@ -37,6 +37,12 @@ async function withoutQuorum(pair: Pair): Promise<void> {
   await pair.wait(30);
 }
 
+/** Gives both sides an empty storage, while `a` serves. Its turns count from 1 again. */
+async function moveTo(pair: Pair, prefix: string): Promise<void> {
+  for (const side of sides) pair.site(side).prefix = prefix;
+  await pair.assertServedBy(a);
+}
+
 async function promoteDuringRestore(pair: Pair, knowsTurns: boolean): Promise<void> {
   pair.delete(a);
   pair.apply(a, manifest(a));
@@ -385,4 +391,62 @@ test("a side that an older release has reopened claims after the upgrade", async
   pair.site(a).knowsTurns = true;
   await pair.settle();
   assert.equal(pair.site(a).cluster.status?.turn?.number, 2);
+});
+
+test("data that was chosen in one storage does not overtake a turn in another", async () => {
+  const pair = await started();
+  for (const primary of [b, a]) {
+    pair.sync(primary);
+    await pair.assertServedBy(primary);
+  }
+  await moveTo(pair, "new");
+  pair.sync(b);
+  await pair.assertServedBy(b);
+  // An older manifest names the old storage, where this side has served last.
+  pair.delete(a);
+  pair.apply(a, manifest(a));
+  pair.site(a).slow.add("claimJob");
+  await pair.until(() => pair.site(a).claimJob !== undefined);
+  pair.site(a).prefix = "new";
+  await pair.operate(pair.site(a));
+  pair.site(a).claimJob = undefined;
+  pair.site(a).slow.clear();
+  pair.apply(a, manifest(b));
+  await pair.assertServedBy(b);
+});
+
+test("a consent to take a turn back does not act on the same number in another storage", async () => {
+  const pair = await started();
+  await promote(pair);
+  const consent = pair.advised(a, "force") ?? "";
+  pair.consent(a, consent);
+  await pair.settle();
+  pair.apply(b, manifest(a, { consent: pair.advised(b, "follow") ?? "" }));
+  await pair.assertServedBy(a);
+  await moveTo(pair, "new");
+  pair.hasConsent = true;
+  await promote(pair);
+  pair.apply(a, manifest(b, { consent }));
+  await pair.settle();
+  assert.deepEqual([serving(pair), severityOf(pair, b, "TurnLost")], [[b], undefined]);
+});
+
+test("without conditional writes, the side whose claim was overwritten learns of it and closes", async () => {
+  const pair = await started();
+  adopt(pair, pair.site(a));
+  pair.bucket.beforeClaim = async () => {
+    pair.bucket.beforeClaim = async () => {};
+    pair.apply(b, manifest(b, { consent: consentFor("force", pair.site(b).cluster) }));
+    await pair.settle([b]);
+    pair.bucket.objects.delete(pair.bucket.claimKeys.at(-1) ?? "");
+  };
+  await pair.settle();
+  assert.deepEqual(
+    sides.map((side) => pair.site(side).cluster.status?.turn?.number),
+    [2, 2],
+  );
+  assert.deepEqual([serving(pair), severityOf(pair, b, "TurnLost")], [sides, "Critical"]);
+  pair.sync(a);
+  await pair.settle();
+  assert.deepEqual(serving(pair), [a]);
 });

@@ -17,7 +17,7 @@ import {
 } from "../../types/index.ts";
 import { claimId } from "../objects/index.ts";
 import type { Facts } from "./facts.ts";
-import { newMembers } from "./turns/claims.ts";
+import { newMembers, overtakerId } from "./turns/claims.ts";
 import { rivalTurn } from "./turns/lost.ts";
 
 /** A revert in Git brings an earlier value back. */
@@ -29,7 +29,7 @@ function matches(f: Facts): boolean {
   if (actions.some((action) => consentsTo(action, f.cluster))) return true;
   const force = f.intent.kind === "Pair" ? f.intent.force : undefined;
   const claim = newMembers(f)?.id ?? claimId(f.cluster, f.status.clusterToken);
-  if (force?.claim !== claim) return false;
+  if (force?.claim !== (force?.turn === undefined ? claim : overtakerId(f, claim))) return false;
   const rival = rivalTurn(f);
   return rival === undefined || rival.number === force.turn;
 }

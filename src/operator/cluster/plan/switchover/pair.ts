@@ -14,6 +14,7 @@ import {
   type PairStatus,
   type Problem,
   repairRemedy,
+  turnScope,
 } from "../../../types/index.ts";
 import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
 import { emptyStartIn } from "../empty-start/record.ts";
@@ -96,7 +97,7 @@ export function pairStart(f: Facts): Plan | undefined {
   if (f.status.pair?.start === "Standby" || isRestoring) return undefined;
   const { job, result } = askStorage(f, f.intent, schedule);
   const { lastTurn } = f.observed.lookUpJob?.report ?? {};
-  const seen = lastTurn !== undefined && { lastTurn };
+  const seen = lastTurn !== undefined && { lastTurn, scope: turnScope(f.cluster, schedule) };
   if (result.kind === "found") {
     const plan = latchSource(f, restore, result.source, result.note);
     return withStart(withWarning(plan, result.warning), { start: "Restore", ...seen });

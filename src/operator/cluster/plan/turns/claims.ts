@@ -17,6 +17,7 @@ import {
   buildClaimJob,
   type ClaimOrder,
   claimId,
+  digestOf,
   revisionBump,
   selectsMembers,
 } from "../../objects/index.ts";
@@ -43,6 +44,21 @@ export interface NewMembers extends ClaimOrder {
 export const turnSchedule = ({ intent }: Facts): EtcdBackupSchedule | undefined =>
   intent.kind === "Pair" && typeof intent.schedule === "object" ? intent.schedule : undefined;
 
+function presentScope(f: Facts): string | undefined {
+  const schedule = turnSchedule(f);
+  return schedule && turnScope(f.cluster, schedule);
+}
+
+/** Names a claim in the consent to overtake a turn. Another storage gives that turn's number out again. */
+export const overtakerId = (f: Facts, id: string): string =>
+  digestOf([id, presentScope(f)]).slice(0, 8);
+
+/** The last turn that the look-up saw. It has seen none of a storage that the schedule has named since. */
+function seenTurn(f: Facts): number | undefined {
+  const { lastTurn, scope } = f.status.pair ?? {};
+  return lastTurn !== undefined && scope !== presentScope(f) ? 0 : lastTurn;
+}
+
 export function newMembers(f: Facts): NewMembers | undefined {
   const { intent: pair, status } = f;
   if (pair.kind !== "Pair") return undefined;
@@ -59,7 +75,7 @@ export function newMembers(f: Facts): NewMembers | undefined {
   if (!isAdopted && seed?.volume?.joinOrder === undefined) return undefined;
   const token = next?.token ?? status.clusterToken ?? "";
   const id = claimId(f.cluster, token);
-  const overtaken = pair.force?.claim === id ? pair.force.turn : undefined;
+  const overtaken = pair.force?.claim === overtakerId(f, id) ? pair.force.turn : undefined;
   const continues = isAdopted || seed?.job?.report?.handover !== undefined;
   return {
     pair,
@@ -70,20 +86,18 @@ export function newMembers(f: Facts): NewMembers | undefined {
     isAdopted,
     revision: seed?.probe?.revision,
     bump: continues ? 0 : revisionBump(transition?.restore ?? {}),
-    after: overtaken ?? (next ? undefined : status.pair?.lastTurn),
+    after: overtaken ?? (next ? undefined : seenTurn(f)),
   };
 }
 
 /** Whether the user has consented that the present members overtake this turn. */
-export function mayOvertake(
-  { intent, cluster, status }: Facts,
-  rival: NewestTurn | undefined,
-): boolean {
+export function mayOvertake(f: Facts, rival: NewestTurn | undefined): boolean {
+  const { intent, cluster, status } = f;
   const force = intent.kind === "Pair" ? intent.force : undefined;
   return (
     rival !== undefined &&
     force?.turn === rival.number &&
-    force.claim === claimId(cluster, status.clusterToken)
+    force.claim === overtakerId(f, claimId(cluster, status.clusterToken))
   );
 }
 
@@ -177,9 +191,8 @@ export function removeClaimJob(f: Facts): Plan | undefined {
 
 /** For status.turn. */
 export function heldTurn(f: Facts, claim: string, number: number): ClusterTurn {
-  const schedule = turnSchedule(f);
-  const scope = schedule && { scope: turnScope(f.cluster, schedule) };
-  return { claim, number, ...scope, confirmedAt: f.context.now };
+  const scope = presentScope(f);
+  return { claim, number, ...(scope && { scope }), confirmedAt: f.context.now };
 }
 
 /** It only takes steps, because members that serve never wait for the storage. */

@@ -12,7 +12,14 @@ import {
 import { claimId } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts.ts";
 import type { Plan } from "../types.ts";
-import { mayOvertake, newMembers, refusingTurn, startsOver, turnSchedule } from "./claims.ts";
+import {
+  mayOvertake,
+  newMembers,
+  overtakerId,
+  refusingTurn,
+  startsOver,
+  turnSchedule,
+} from "./claims.ts";
 
 /** As the Job of a claim or the archiver reports it. */
 export function rivalTurn(f: Facts): NewestTurn | undefined {
@@ -29,7 +36,7 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
   const id = members?.id ?? claimId(cluster, f.status.clusterToken);
   const toServe = isClosed(cluster)
     ? consentRemedy("reopen", cluster)
-    : consentRemedy("force", cluster, `force-${id}-${rival.number}`);
+    : consentRemedy("force", cluster, `force-${overtakerId(f, id)}-${rival.number}`);
   const cause =
     rival.side === undefined
       ? `the claim of turn ${rival.number} is damaged`
