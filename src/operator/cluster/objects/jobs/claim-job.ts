@@ -1,6 +1,7 @@
 /** Builds the Job that claims a pair's turn. See src/operator/cluster/DESIGN.md#claims. */
 
 import { type EtcdCluster, type Job, otherSideOf, sideOf } from "../../../types/index.ts";
+import { annotationOrderedAt } from "../names.ts";
 import { buildLookUpJob, type StorageReader } from "./look-up-job.ts";
 import { flagsOf } from "./seed-job.ts";
 
@@ -22,7 +23,7 @@ export function buildClaimJob(
   cluster: EtcdCluster,
   order: ClaimOrder,
   reader: StorageReader,
-  defaultImage: string,
+  { defaultImage, now }: { readonly defaultImage: string; readonly now: string },
 ): Job {
   const { id, token, after, forcedAt, revision, bump } = order;
   const command = [
@@ -39,8 +40,10 @@ export function buildClaimJob(
   ];
   const build = (more: readonly string[]): Job =>
     buildLookUpJob(cluster, cluster, { ...reader, command: [...command, ...more] }, defaultImage);
+  const { metadata } = build([]);
+  const annotations = { ...metadata.annotations, [annotationOrderedAt]: now };
   return {
     ...build(flagsOf({ revision, bumpRevision: bump, clusterId: cluster.status?.clusterID })),
-    metadata: { ...build([]).metadata, name: claimJobName(cluster) },
+    metadata: { ...metadata, annotations, name: claimJobName(cluster) },
   };
 }

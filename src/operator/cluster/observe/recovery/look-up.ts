@@ -8,7 +8,7 @@ import {
   type Pod,
   resources,
 } from "../../../types/index.ts";
-import { lookUpJobName, ownContainer } from "../../objects/index.ts";
+import { annotationOrderedAt, lookUpJobName, ownContainer } from "../../objects/index.ts";
 import type { ObserveContext } from "../context.ts";
 import type { ObservedLookUp } from "../types.ts";
 import { podRefusal } from "../workloads/events.ts";
@@ -17,6 +17,21 @@ import { digestJob } from "../workloads/reduce.ts";
 
 /** A kubelet that rejects or evicts a pod gives it a reason. */
 const isPlaced = (pod: Pod): boolean => ownContainer(pod) !== undefined && !pod.status?.reason;
+
+const msOf = (time: unknown): number => Date.parse(String(time));
+
+/**
+ * When the Job's last run ended, or when it was created. A claim's age decides whether members may serve,
+ * so it compares no two clocks: the time that the node has measured is added to the operator's own time.
+ * That leaves out the wait for a node, so a claim can only look older than it is.
+ */
+function lastActiveMs({ metadata }: Job, pods: readonly Pod[]): number {
+  const endOf = (pod: Pod): number => msOf(ownContainer(pod)?.state?.terminated?.finishedAt);
+  const orderedMs = msOf(metadata.annotations?.[annotationOrderedAt]);
+  if (Number.isNaN(orderedMs))
+    return Math.max(msOf(metadata.creationTimestamp) || 0, ...pods.map((pod) => endOf(pod) || 0));
+  return orderedMs + Math.max(0, ...pods.map((it) => endOf(it) - msOf(it.status?.startTime) || 0));
+}
 
 /** Rejects with KubeError when the API server does not answer. */
 export async function observeLookUp(
@@ -34,13 +49,11 @@ export async function observeLookUp(
   const own = items.filter((pod) => isControlledBy(pod, job.metadata.uid ?? ""));
   const observed = digestJob(job, await withMountWarnings(own, nowMs, c), uid, nowMs);
   const refusal = observed.state === "running" ? await podRefusal(job, own, c) : undefined;
-  const ends = own.map((pod) => ownContainer(pod)?.state?.terminated?.finishedAt);
-  const times = [job.metadata.creationTimestamp, ...ends].map((it) => Date.parse(String(it)) || 0);
   return {
     ...observed,
     ...(refusal === undefined ? {} : { stuck: refusal }),
     ...((observed.state === "complete" || own.some(isPlaced)) && { placed: true }),
     name,
-    idleMs: nowMs - Math.max(...times),
+    idleMs: nowMs - lastActiveMs(job, own),
   };
 }

@@ -138,7 +138,7 @@ function wantedJob(f: Facts, order: ClaimOrder | undefined): Job | undefined {
   if (order === undefined || schedule === undefined) return undefined;
   const { source, job } = pairRestore(f.cluster, schedule);
   const reader = { storage: source.location, ...(job && { job }) };
-  return buildClaimJob(f.cluster, order, reader, f.context.defaultImage);
+  return buildClaimJob(f.cluster, order, reader, f.context);
 }
 
 /** The Job, if it runs this claim with the present settings. */
