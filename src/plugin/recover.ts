@@ -28,8 +28,9 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
   if (isImportInTheWay(cluster)) refuseDuringImport(cluster, "a recovery");
   const incident = cluster.status?.incident;
   if (incident === undefined) {
+    const pause = cluster.spec.paused ? ", but only once you remove spec.paused" : "";
     throw new Refusal(
-      `${line.cluster} has no open incident, so there is nothing to recover. The operator opens one after 20 s without a quorum`,
+      `${line.cluster} has no open incident, so there is nothing to recover. The operator opens one after 20 s without a quorum${pause}`,
     );
   }
   if (quoted === undefined) {

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conditionOf } from "../../../src/operator/types/index.ts";
+import { conditionOf, remedyText } from "../../../src/operator/types/index.ts";
+import { harm, votersOf } from "../losses.ts";
 import { playRestore } from "../restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
@@ -34,4 +35,22 @@ test("a failed restore stays listed, also behind a step that the pause holds", (
   assert.deepEqual(listedInPause(world), ["RestoreFailed"]);
   world.budget = undefined;
   assert.deepEqual(listedInPause(world), ["RestoreFailed"]);
+});
+
+test("a quorum that is lost during a pause leaves the status still, and names the way to a recovery", () => {
+  const world = new World("a", { ...spec, replicas: 3 });
+  run(world);
+  world.edit({ paused: true });
+  for (const member of votersOf(world).slice(1)) harm(world, member, "volume-gone");
+  run(world);
+  world.nowMs += 60_000;
+  run(world);
+  const before = world.cluster.status;
+  const { remedies } = reconcile(world).plan;
+  assert.deepEqual(world.cluster.status, before);
+  assert.doesNotMatch(JSON.stringify(before), /Incident/);
+  assert.deepEqual(remedies?.map(remedyText), ["remove spec.paused"]);
+  world.edit({ paused: false });
+  run(world);
+  assert.ok(world.cluster.status?.incident?.survivor);
 });

@@ -53,7 +53,8 @@ export function incident(f: Facts): Plan | undefined {
     const message = `a quorum answers again: incident ${open.id} is over, nothing was changed`;
     return stepPlan({ kind: "latch", set: { incident: undefined } }, "QuorumReturned", message);
   }
-  if (open !== undefined || !isLost(f)) return undefined;
+  // A pause drops the latch, and the problem would name another ID in every reconcile.
+  if (open !== undefined || f.cluster.spec.paused === true || !isLost(f)) return undefined;
   const id = newId(f);
   const opened = describe(f, { id, since: lostSince(f), message: "", members: [] });
   const problem = { reason: "QuorumLost", message: opened.message } as const;

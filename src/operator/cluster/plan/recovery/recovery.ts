@@ -7,6 +7,7 @@
 import {
   type Advice,
   advise,
+  editRemedy,
   type Incident,
   type Problem,
   possibleSurvivors,
@@ -79,9 +80,13 @@ function quorumAdvice(f: Facts): Advice {
   const silent = f.members.filter((m) => !isHealthy(m)).map((m) => nameWithTrouble(m));
   const plain = `no quorum of ${total} members answers; not healthy: ${silent.join(", ") || "none"}`;
   const consent = consentOf(f);
+  const unpause =
+    f.cluster.spec.paused === true
+      ? advise`. A paused cluster gets no incident. To recover or restore it, first ${editRemedy({ "spec.paused": null })}`
+      : undefined;
   const shown = f.status.incident
     ? incidentAdvice(f, describe(f, f.status.incident))
-    : { message: plain };
+    : advise`${plain}${unpause}`;
   return consent.kind === "refused" ? advise`${consent.message}. ${shown}` : shown;
 }
 
