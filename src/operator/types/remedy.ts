@@ -8,6 +8,8 @@ export type RepairName =
   /** Mend what a Job's error names, which is usually the storage. */
   | "MendJob"
   | "DeleteStatefulSet"
+  /** Its volume and its StatefulSet. */
+  | "DeleteSeed"
   /** Find a backup of which no schedule knows. */
   | "FindBackup";
 

@@ -3,13 +3,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentMs } from "../../../src/operator/restore/plan/safety-backup.ts";
-import { type EtcdCluster, restoreObstacle } from "../../../src/operator/types/index.ts";
+import {
+  type EtcdCluster,
+  remedyText,
+  restoreObstacle,
+} from "../../../src/operator/types/index.ts";
 import { harm } from "../losses.ts";
 import { sides } from "../pair/bucket.ts";
 import { loseQuorum, recover } from "../pair/disasters.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import type { PairSite } from "../pair/pair-site.ts";
+import { playRestore } from "../restores.ts";
+import { reconcile, run } from "../story.ts";
 import { standbySpec } from "../switchover/site.ts";
+import { World } from "../world.ts";
 import { User } from "./user.ts";
 
 const [a, b] = sides;
@@ -94,4 +101,29 @@ test("a cluster that lacks some first members can be restored, and one missed an
   assert.equal(silentMs({ ...site.cluster, status }, site.now), 0);
   const copying = { ...site.cluster, status: { ...status, import: { phase: "Copying" } } };
   assert.equal(restoreObstacle(copying as EtcdCluster), undefined);
+});
+
+test("a seed that does not match its backup is filled again, from a source that may have changed", () => {
+  const restoreOf = (name: string) => ({ restore: { source: { backupRef: { name } } } });
+  const world = new World("a", {
+    replicas: 1,
+    storage: { size: "1Gi" },
+    bootstrap: restoreOf("b1"),
+  });
+  playRestore(world, "restores", ["7"]);
+  playRestore(world, "backup", ["b1"]);
+  run(world);
+  const [remedy] = reconcile(world).plan.remedies ?? [];
+  const [, name = ""] =
+    /delete pvc\/data-(\S+) statefulset\/\1$/.exec(remedy ? remedyText(remedy) : "") ?? [];
+  const { uid } = world.sets.get(name) ?? assert.fail("no command deletes the seed");
+  world.edit({ bootstrap: restoreOf("b2") });
+  playRestore(world, "restores", ["1000000100"]);
+  playRestore(world, "backup", ["b2"]);
+  run(world);
+  harm(world, name, "volume-deleted");
+  world.act({ kind: "delete", target: "StatefulSet", name, uid }, undefined);
+  run(world);
+  const { phase, restore } = world.cluster.status?.transition ?? {};
+  assert.deepEqual([phase, restore?.source.location?.key], ["Completed", "b2.db"]);
 });

@@ -109,5 +109,5 @@ run
   apply StatefulSet a-m2
   = Available=False(Bootstrapping) Progressing=False(RestoreInvalid) Degraded=True(RestoreInvalid) Stalled
   = members a-m2*
-  = delete this EtcdCluster and create it again: a-m2 does not match the restored backup: it is at revision 7, but 1000000100 was restored. The backup is untouched.
+  = a-m2 does not match the restored backup: it is at revision 7, but 1000000100 was restored. The backup is untouched. To restore it again, accept the loss of the copy on that volume, and run kubectl -n ns delete pvc/data-a-m2 statefulset/a-m2
   = restore Validating: a-m2 holds pvc://backups/b1.db: starting and validating it

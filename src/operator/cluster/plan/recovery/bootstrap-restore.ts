@@ -12,6 +12,7 @@ import {
   hasTarget,
   type Job,
   overruledFields,
+  type Remedy,
   type ResolvedSource,
   repairRemedy,
   rivalFields,
@@ -27,6 +28,7 @@ import {
   buildLookUpJob,
   revisionBump,
   storageUri,
+  volumeName,
 } from "../../objects/index.ts";
 import { lastMessage } from "../degraded.ts";
 import { emptyStartIn } from "../empty-start/record.ts";
@@ -240,6 +242,13 @@ export function bootstrapFilled(f: Facts): Plan | undefined {
   return withWarning(plan, warningOf(seed.job?.report));
 }
 
+/** Leads to `refillSeed`. The claim comes first, or the operator would create the StatefulSet again. */
+function dropSeed(f: Facts, { seed }: Transition): Remedy {
+  const claim = f.members.find((m) => m.name === seed)?.volume?.name ?? volumeName(seed);
+  const command = `run kubectl -n ${f.cluster.metadata.namespace} delete pvc/${claim} statefulset/${seed}`;
+  return repairRemedy("DeleteSeed", command, "the copy on that volume");
+}
+
 /** Enters Growing once the seed answers and matches the backup. */
 export function bootstrapValidated(f: Facts): Plan | undefined {
   const t = bootstrapTransition(f);
@@ -247,8 +256,10 @@ export function bootstrapValidated(f: Facts): Plan | undefined {
   if (t === undefined || live === undefined) return undefined;
   const problem = seedProblem(t, f.observed);
   if (problem !== undefined) {
-    const what = `${t.seed} does not match the restored backup: ${problem}. The backup is untouched`;
-    return stopPlan("RestoreInvalid", `delete this EtcdCluster and create it again: ${what}.`);
+    return stopPlan(
+      "RestoreInvalid",
+      advise`${t.seed} does not match the restored backup: ${problem}. The backup is untouched. To restore it again, ${dropSeed(f, t)}`,
+    );
   }
   const wait = awaitSeedAccess(f, t);
   if (wait !== undefined) return wait;
