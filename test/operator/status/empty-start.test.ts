@@ -9,6 +9,7 @@ import {
   annotationAcceptEmptyStart,
   conditionOf,
   type EtcdBackupSchedule,
+  remedyText,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import { failure, schedule } from "../backup-records.ts";
@@ -107,6 +108,15 @@ test("earlier data is Critical until it is restored", () => {
       [expected, "Completed"],
     );
   }
+});
+
+test("the plan carries the restore as a remedy, but offers none that a pause would hold", () => {
+  const { world } = corrected();
+  const advised = (): string => (reconcile(world).plan.remedies ?? []).map(remedyText).join();
+  run(world);
+  assert.match(advised(), /^accept the loss of all writes since the empty start, .*--in-place$/);
+  world.edit({ paused: true });
+  assert.equal(advised(), "remove spec.paused");
 });
 
 test("only the printed annotation accepts the start", () => {

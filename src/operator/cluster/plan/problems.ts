@@ -122,10 +122,11 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   ];
   const found = ranked(findings);
   const isUnexplained = !found.some(endsReady);
+  // It explains no wait, so it must not count for `isUnexplained`.
+  const earlierData = earlierDataProblem(f);
   const problems = ranked([
     ...found,
-    // It explains no wait, so it must not count for `isUnexplained`.
-    earlierDataProblem(f),
+    earlierData,
     ...undecided(f, plan, isUnexplained),
     isUnexplained ? noProgress(f, plan) : undefined,
   ]);
@@ -133,7 +134,7 @@ export function withProblems(f: Facts, decided: Plan): Plan {
   const blocking = problems.filter((it) => endsReady(it) && it.reason !== "NobodyServes");
   const shown = obstacle ?? [...blocking, ...problems].find(isDegrading);
   const advised = found.map(({ message }) => findings.find((it) => it?.message === message));
-  const remedies = [...advised, plan].flatMap((it) => it?.remedies ?? []);
+  const remedies = [...advised, earlierData, plan].flatMap((it) => it?.remedies ?? []);
   return {
     ...plan,
     problems,

@@ -46,8 +46,9 @@ export function earlierDataProblem(f: Facts): FoundProblem | undefined {
   };
 }
 
-/** What has to happen before a restore in place is accepted. */
+/** What has to happen before a restore in place is carried out. */
 function firstStep({ cluster, intent, status }: Facts): Remedy | string | undefined {
+  if (cluster.spec.paused === true) return editRemedy({ "spec.paused": null });
   const obstacle = restoreObstacle(cluster);
   if (obstacle === "Hibernated") return editRemedy({ "spec.hibernation.enabled": false });
   if (obstacle === "Handover") return intent.advice.toReopen;
