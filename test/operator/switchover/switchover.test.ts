@@ -202,6 +202,34 @@ test("a lost quorum is recovered, and a survivor that missed the close never ser
   assert.deepEqual([a.cluster.status?.transition?.phase, phase(a)], ["Completed", "HandedOver"]);
 });
 
+test("a survivor that missed the close is closed, although a second recovery has begun and failed", () => {
+  const [a, b] = closedPair();
+  for (const site of [b, a]) run(site);
+  // An incident's ID is the start of a token.
+  const next = a.next.bind(a);
+  a.next = (prefix) => next(prefix === "token" ? "t" : prefix);
+  const recoverUntil = (wanted: string): void => {
+    for (const ms of [86_400_000, 30_000]) {
+      a.nowMs += ms;
+      run(a);
+    }
+    a.edit({ quorumRecovery: { incident: a.cluster.status?.incident?.id ?? "" } });
+    play([a], () => a.cluster.status?.transition?.phase === wanted);
+  };
+  for (const name of [...a.sets.keys()].slice(1)) harm(a, name, "volume-gone");
+  recoverUntil("Growing");
+  const survivor = a.cluster.status?.seed ?? "";
+  harm(a, survivor, "ends-with", "1");
+  recoverUntil("PreFlight");
+  harm(a, survivor, "mended");
+  for (let turns = 0; turns < 3; turns++) a.turn();
+  run(a);
+  assert.deepEqual(
+    [a.cluster.status?.transition?.phase, phase(a), a.serves],
+    ["Failed", "HandedOver", false],
+  );
+});
+
 test("a reopening bumps the revision of a closed cluster, and acts once", () => {
   for (const isTaken of [false, true]) {
     const [a, b] = closedPair();

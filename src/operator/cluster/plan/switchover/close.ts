@@ -75,7 +75,10 @@ export const staysClosed = ({ status: { handover: h } }: Facts): boolean =>
 /** A recovery's survivor may lack the entry that closed the cluster. Its clients must not get it back. */
 export function keepClosed(f: Facts): Plan | undefined {
   const { transition, handover: h } = f.status;
-  const isRecovered = transition?.kind === "Recovery" && transition.phase === "Growing";
+  // A second recovery may have replaced one that was Growing, and may fail.
+  const isRecovered =
+    transition?.kind === "Recovery" &&
+    (transition.phase === "Growing" || (transition.phase !== "Completed" && isClosed(f.cluster)));
   if (!isRecovered || h === undefined || !staysClosed(f)) return undefined;
   const { record } = f.observed.handover ?? {};
   const { live } = f.observed;
