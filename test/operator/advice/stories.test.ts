@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentMs } from "../../../src/operator/restore/plan/safety-backup.ts";
 import {
+  commandRemedy,
   type EtcdCluster,
   remedyText,
   restoreObstacle,
@@ -126,4 +127,49 @@ test("a seed that does not match its backup is filled again, from a source that 
   run(world);
   const { phase, restore } = world.cluster.status?.transition ?? {};
   assert.deepEqual([phase, restore?.source.location?.key], ["Completed", "b2.db"]);
+});
+
+test("deleting the claim of a recovery's last disk fails that recovery, and leads to a restore", async () => {
+  const pair = new Pair();
+  pair.apply(a, { replicas: 3 });
+  await pair.wait(1);
+  const site = pair.site(a);
+  loseQuorum(site);
+  await pair.wait(30);
+  assert.ok(recover(pair, site));
+  await pair.until(() => site.cluster.status?.transition?.phase === "Validating");
+  const seed = site.cluster.status?.transition?.seed ?? "";
+  await pair.until(() => site.pods.has(seed));
+  harm(site, seed, "ends-with", "1");
+  await pair.wait(30);
+  assert.match(JSON.stringify(site.cluster.status?.problems), /delete its volume claim/);
+  harm(site, seed, "volume-deleted");
+  await pair.wait(30);
+  assert.deepEqual([site.sets.has(seed), site.volumes.has(seed)], [false, false]);
+  const user = new User(pair);
+  await user.take(user.offers()[0] ?? assert.fail(pair.report));
+  await pair.settle();
+  assert.match(site.says("Ready"), /^True Serving/);
+});
+
+test("a side without a quorum begins no handover", async () => {
+  const pair = new Pair();
+  for (const side of sides) pair.apply(side, manifest(a));
+  await pair.wait(10);
+  loseAll(pair.site(a));
+  await pair.wait(30);
+  pair.sync(b);
+  await pair.wait(30);
+  assert.equal(pair.site(a).cluster.status?.handover, undefined);
+});
+
+test("recover says that a pause keeps the incident from opening", async () => {
+  const pair = new Pair();
+  pair.apply(a, {});
+  await pair.settle();
+  pair.apply(a, { paused: true });
+  loseAll(pair.site(a));
+  await pair.wait(30);
+  const offer = { site: pair.site(a), remedy: commandRemedy(a, ["recover"]) };
+  await assert.rejects(new User(pair).take(offer), /no open incident.*remove spec.paused/);
 });

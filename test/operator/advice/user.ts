@@ -49,7 +49,7 @@ export class User {
     return [...this.#pair.sites.values()].flatMap((site) => {
       const { problems = [], conditions = [] } = site.cluster.status ?? {};
       const shown = [...problems, ...conditions].map(({ message }) => message).join("\n");
-      assert.doesNotMatch(shown, /\[object|undefined|delete this EtcdCluster/);
+      assert.doesNotMatch(shown, /\[object|undefined|delete th(is|e) (Etcd)?cluster/i);
       const { remedies = [] } = this.#pair.plans.get(site.side) ?? {};
       for (const remedy of remedies)
         assert.ok(shown.includes(remedyText(remedy)), `no message says: ${remedyText(remedy)}`);
