@@ -223,6 +223,7 @@ test("a survivor that missed the close is closed, although a second recovery has
   recoverUntil("PreFlight");
   harm(a, survivor, "mended");
   for (let turns = 0; turns < 3; turns++) a.turn();
+  assert.equal(a.serves, false, "the survivor serves before the operator has seen it");
   run(a);
   assert.deepEqual(
     [a.cluster.status?.transition?.phase, phase(a), a.serves],

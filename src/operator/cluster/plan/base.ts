@@ -12,6 +12,7 @@ import type { ObservedMember } from "../observe/types.ts";
 import { applyPlan } from "./apply.ts";
 import { type Facts, stepPlan, stopPlan } from "./facts.ts";
 import { clientServices } from "./services.ts";
+import { mayHaveMissedClose } from "./switchover/close.ts";
 import { ownSecrets } from "./tls/certificates.ts";
 import type { Plan } from "./types.ts";
 
@@ -112,9 +113,11 @@ function extraPods(f: Facts): number {
 export function baseObjects(f: Facts): Plan | undefined {
   const { peerService, budget } = f.observed;
   const voters = f.observed.live === undefined ? (f.status.replicas ?? 0) : f.voterCount;
+  // keepClosed() needs an answer of the survivor. Until then, the Services keep their old selectors.
+  const isUnchecked = f.observed.live === undefined && mayHaveMissedClose(f);
   return (
     applyIfChanged(f, buildPeerService(f.cluster, peerService), peerService) ??
-    clientServices(f) ??
+    (isUnchecked ? undefined : clientServices(f)) ??
     applyIfChanged(
       f,
       buildBudget(f.cluster, Math.max(voters, f.targetVoters), extraPods(f)),

@@ -73,13 +73,18 @@ export const staysClosed = ({ status: { handover: h } }: Facts): boolean =>
   h?.phase === "Closed" || h?.phase === "HandedOver" || h?.ifVoided === true;
 
 /** A recovery's survivor may lack the entry that closed the cluster. Its clients must not get it back. */
-export function keepClosed(f: Facts): Plan | undefined {
-  const { transition, handover: h } = f.status;
+export function mayHaveMissedClose(f: Facts): boolean {
+  const { transition } = f.status;
   // A second recovery may have replaced one that was Growing, and may fail.
   const isRecovered =
     transition?.kind === "Recovery" &&
     (transition.phase === "Growing" || (transition.phase !== "Completed" && isClosed(f.cluster)));
-  if (!isRecovered || h === undefined || !staysClosed(f)) return undefined;
+  return isRecovered && staysClosed(f);
+}
+
+export function keepClosed(f: Facts): Plan | undefined {
+  const h = f.status.handover;
+  if (h === undefined || !mayHaveMissedClose(f)) return undefined;
   const { record } = f.observed.handover ?? {};
   const { live } = f.observed;
   if (live === undefined || record?.phase === "Closed") return undefined;
