@@ -40,6 +40,20 @@ export class LoopDisk {
     return `/proc/${holder.pid}/root${this.#mount}`;
   }
 
+  /** MAJOR:MINOR of the loop device, while it is mounted. */
+  get device(): string {
+    const mounts = fs.readFileSync(`/proc/${this.#holder?.pid}/mountinfo`, "utf8").split("\n");
+    const device = mounts.map((line) => line.split(" ")).find((it) => it[4] === this.#mount)?.[2];
+    if (device === undefined) throw new Error("the file system is not mounted");
+    return device;
+  }
+
+  /** A counter of the device, which does not begin at 0. */
+  writtenBytes(): number {
+    const counters = fs.readFileSync(`/sys/dev/block/${this.device}/stat`, "utf8");
+    return 512 * Number(counters.trim().split(/ +/)[6]);
+  }
+
   /**
    * Blocks every write until `thaw` or `down`, the end of this process, or `limitSeconds`.
    * A blocked process does not even end by SIGKILL, so thaw before you wait for its end.
