@@ -1,4 +1,4 @@
-// TCP proxies in front of the members' ports, on loopback. They delay, cut and stop reading.
+// TCP proxies in front of the members' ports, on loopback. They delay, narrow, cut and stop reading.
 
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -14,7 +14,13 @@ const unnamed = "unnamed";
 
 /** What happens to bytes on their way. A cut in either direction closes the connection. */
 export type Condition =
-  { readonly kind: "cut" | "stall" } | { readonly kind: "delay"; readonly ms: number };
+  { readonly kind: "cut" | "stall" } | { readonly kind: "delay"; readonly ms: number } | Rate;
+
+/** All connections that get the same object share its rate. */
+interface Rate {
+  readonly kind: "rate";
+  readonly bytesPerSecond: number;
+}
 
 /** Gives the condition between two members, or between a member and the clients. */
 export type Rule = (from: string, to: string) => Condition | undefined;
@@ -26,8 +32,10 @@ export class Network implements Disposable {
   /** The member behind each proxy's URL. */
   readonly #members = new Map<string, string>();
   readonly #rules = new Set<Rule>();
-  /** How many connections or chunks each kind of condition has affected. */
-  readonly affected = { cut: 0, stall: 0, delay: 0 };
+  /** How many connections or chunks each kind of condition has affected. A rate counts bytes. */
+  readonly affected = { cut: 0, stall: 0, delay: 0, rate: 0 };
+  /** When each narrow link will have carried all that it was given. */
+  readonly #freeAtMs = new WeakMap<Rate, number>();
   readonly #identity: Identity | undefined;
   /** Finds the member behind a peer request that does not name its sender. */
   senderOf: ((socket: Socket) => string | undefined) | undefined;
@@ -86,6 +94,15 @@ export class Network implements Disposable {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Queues the bytes on a narrow link, and returns when they arrive. */
+  #carry(rate: Rate, bytes: number): number {
+    const fromMs = Math.max(performance.now(), this.#freeAtMs.get(rate) ?? 0);
+    const dueMs = fromMs + (1000 * bytes) / rate.bytesPerSecond;
+    this.#freeAtMs.set(rate, dueMs);
+    this.affected.rate += bytes;
+    return dueMs;
+  }
+
   #track(socket: Socket): void {
     this.#sockets.add(socket.setNoDelay());
     socket.on("error", () => socket.destroy());
@@ -112,7 +129,9 @@ export class Network implements Disposable {
     for (const [source, sink, from, to] of directions) {
       const condition = (): Condition | undefined =>
         [...this.#rules].map((rule) => rule(from, to)).find((it) => it !== undefined);
-      const pipe = new Pipe(source, sink, condition, this.affected);
+      const pipe = new Pipe(source, sink, condition, this.affected, (rate, bytes) =>
+        this.#carry(rate, bytes),
+      );
       this.#pipes.add(pipe);
       sink.once("close", () => this.#pipes.delete(pipe));
       pipe.refresh();
@@ -122,6 +141,8 @@ export class Network implements Disposable {
 
 /** A pipe stops reading while it holds this much. */
 const heldBytesMax = 1 << 20;
+/** Under a rate it holds little, so that the sender notices the rate, and other connections get their turn. */
+const narrowHeldBytesMax = 16 << 10;
 
 /** One direction of a connection. It keeps the order of the bytes. */
 class Pipe {
@@ -129,6 +150,7 @@ class Pipe {
   readonly #sink: Socket;
   readonly #condition: () => Condition | undefined;
   readonly #affected: Network["affected"];
+  readonly #carry: (rate: Rate, bytes: number) => number;
   readonly #held: { readonly chunk: Buffer; readonly dueMs: number }[] = [];
   #heldBytes = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -139,11 +161,13 @@ class Pipe {
     sink: Socket,
     condition: () => Condition | undefined,
     affected: Network["affected"],
+    carry: (rate: Rate, bytes: number) => number,
   ) {
     this.#source = source;
     this.#sink = sink;
     this.#condition = condition;
     this.#affected = affected;
+    this.#carry = carry;
     source.on("data", (chunk: Buffer) => this.#take(chunk));
     for (const event of ["end", "close"]) source.once(event, () => this.refresh());
     sink.on("drain", () => this.refresh());
@@ -163,7 +187,8 @@ class Pipe {
     if (kind === "stall" && !this.#isStalled) this.#affected.stall++;
     this.#isStalled = kind === "stall";
     if (!this.#isStalled) this.#pass();
-    const isFull = this.#heldBytes >= heldBytesMax || this.#sink.writableNeedDrain;
+    const bytesMax = kind === "rate" ? narrowHeldBytesMax : heldBytesMax;
+    const isFull = this.#heldBytes >= bytesMax || this.#sink.writableNeedDrain;
     if (this.#isStalled || isFull) this.#source.pause();
     else this.#source.resume();
   }
@@ -172,7 +197,11 @@ class Pipe {
     const condition = this.#condition();
     const delayMs = condition?.kind === "delay" ? condition.ms : 0;
     if (delayMs > 0) this.#affected.delay++;
-    this.#held.push({ chunk, dueMs: performance.now() + delayMs });
+    const dueMs =
+      condition?.kind === "rate"
+        ? this.#carry(condition, chunk.length)
+        : performance.now() + delayMs;
+    this.#held.push({ chunk, dueMs });
     this.#heldBytes += chunk.length;
     this.refresh();
   }
