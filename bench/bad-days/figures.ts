@@ -1,4 +1,4 @@
-// Turns what the clients saw into the four counts.
+// Turns what the clients saw into figures.
 
 import type { Sighting, Span } from "../sick/figures.ts";
 import type { ClientKind, Traffic } from "./rows.ts";
@@ -13,6 +13,9 @@ export interface Counts {
 
 export interface Outcome {
   readonly counts: Partial<Record<ClientKind, Counts>>;
+  /** The members that were not running at the trial's end. */
+  readonly endedMembers: number;
+  readonly longestPutSeconds: number;
   /** Shows that the trouble took effect. */
   readonly evidence: string;
   /** Of the machine's processors, from the trouble's beginning on. */
@@ -31,6 +34,19 @@ export const dueMsOf = ({ atMs, tookMs }: Sighting): number => atMs - tookMs;
 
 export const kindOf = ({ kinds, members }: Traffic, client: number): ClientKind | undefined =>
   kinds[Math.floor(client / members)];
+
+/** Of all clients, from the trouble on. A put that failed counts with the timeout, however soon it failed. */
+export function longestPutSecondsOf(
+  sightings: readonly Sighting[],
+  { timeoutMs }: Traffic,
+  trouble: Span,
+): number {
+  const longestMs = sightings
+    .filter(({ kind, atMs }) => kind === "put" && atMs >= trouble.fromMs)
+    .map(({ error, tookMs }) => (error === undefined ? Math.min(tookMs, timeoutMs) : timeoutMs))
+    .reduce((longest, tookMs) => Math.max(longest, tookMs), 0);
+  return Math.round(longestMs / 100) / 10;
+}
 
 /** The trouble lasted for `trouble`, and the clients were observed until `nowMs`. */
 export function countsOf(

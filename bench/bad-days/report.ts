@@ -1,8 +1,8 @@
-// The table: each cell has both stores' figures over the runs, and a verdict.
+// The tables: each cell has both stores' figures over the runs, and a verdict.
 
 import { table } from "../markdown.ts";
 import type { Counts, Outcome } from "./figures.ts";
-import { clientNames, type Row } from "./rows.ts";
+import { clientNames, isAboutLimits, type Row } from "./rows.ts";
 
 /** An outcome for each run. That of a trial that failed is undefined. */
 type Runs = readonly (Outcome | undefined)[];
@@ -48,22 +48,39 @@ export function reportOf(comparisons: readonly Comparison[]): {
   cells: Record<Verdict, number>;
 } {
   const cells = { better: 0, same: 0, worse: 0, unknown: 0 };
-  const lines = comparisons.flatMap(({ row, quoin, etcd }) =>
-    row.traffic.kinds.map((kind, i) => [
-      i === 0 ? row.name : "",
+  const cellOf = (
+    { quoin, etcd }: Comparison,
+    figureOf: (outcome: Outcome) => number | undefined,
+  ): string => {
+    const figuresOf = (runs: Runs): number[] =>
+      runs.map((outcome) => (outcome && figureOf(outcome)) ?? Number.NaN);
+    const ours = figuresOf(quoin);
+    const theirs = figuresOf(etcd);
+    const verdict = verdictOf(ours, theirs);
+    cells[verdict]++;
+    return `${spreadOf(ours)} / ${spreadOf(theirs)}${marks[verdict]}`;
+  };
+  const lines = comparisons.flatMap((comparison) =>
+    comparison.row.traffic.kinds.map((kind, i) => [
+      i === 0 ? comparison.row.name : "",
       clientNames[kind],
-      ...columns.map(([count]) => {
-        const figuresOf = (runs: Runs): number[] =>
-          runs.map((outcome) => outcome?.counts[kind]?.[count] ?? Number.NaN);
-        const [ours, theirs] = [figuresOf(quoin), figuresOf(etcd)];
-        const verdict = verdictOf(ours, theirs);
-        cells[verdict]++;
-        return `${spreadOf(ours)} / ${spreadOf(theirs)}${marks[verdict]}`;
-      }),
+      ...columns.map(([count]) => cellOf(comparison, ({ counts }) => counts[kind]?.[count])),
     ]),
   );
+  const limitLines = comparisons
+    .filter(({ row }) => isAboutLimits(row))
+    .map((comparison) => [
+      comparison.row.name,
+      cellOf(comparison, ({ endedMembers }) => endedMembers),
+      comparison.row.trouble.kind === "limitedDisk"
+        ? cellOf(comparison, ({ longestPutSeconds }) => longestPutSeconds)
+        : "-",
+    ]);
   const header = ["Quoin / etcd", "clients", ...columns.map(([, title]) => title)];
   const unknown = cells.unknown > 0 ? ` Cells without a result: ${cells.unknown}.` : "";
   const summary = `Cells in which Quoin is worse: ${cells.worse}. Better: ${cells.better}. Equal or within the spread: ${cells.same}.${unknown}`;
-  return { text: `${summary}\n\n${table(header, lines)}`, cells };
+  const parts = [summary, table(header, lines)];
+  if (limitLines.length > 0)
+    parts.push(table(["Quoin / etcd", "ended members", "longest put, s"], limitLines));
+  return { text: parts.join("\n\n"), cells };
 }

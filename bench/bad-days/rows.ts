@@ -1,5 +1,7 @@
 // The troubles of the benchmark, and the clients that live through them.
 
+import type { WriteLimit } from "../cgroups.ts";
+
 /** The roles are those at the trouble's beginning. */
 export type Victims = "leader" | "follower" | "all";
 
@@ -7,6 +9,14 @@ export type Victims = "leader" | "follower" | "all";
 export interface Stutter {
   readonly onMs: number;
   readonly offMs: number;
+}
+
+/** Puts of a further client, at the leader. */
+export interface Puts {
+  readonly count: number;
+  readonly valueBytes: number;
+  readonly keys: number;
+  readonly compactEvery?: number;
 }
 
 export type Trouble =
@@ -24,7 +34,14 @@ export type Trouble =
       readonly atOnce: number;
       readonly connections: number;
     }
-  | { readonly kind: "restart" };
+  | { readonly kind: "restart" }
+  | { readonly kind: "limitedDisk"; readonly limit: WriteLimit }
+  | { readonly kind: "fullDisk"; readonly puts: Puts }
+  | { readonly kind: "narrowLink"; readonly bytesPerSecond: number; readonly missedBytes: number }
+  /** The member restarts after the puts. */
+  | { readonly kind: "littleMemory"; readonly limitBytes: number; readonly puts: Puts }
+  /** The victim's links have this delay in each direction until it has stopped. */
+  | { readonly kind: "stopDuringWrites"; readonly delayMs: number };
 
 /** By their names in e2e/tools/bench/steady.go. */
 export const clientNames = {
@@ -52,6 +69,8 @@ export interface Row {
   readonly trouble: Trouble;
   readonly seconds: number;
   readonly traffic: Traffic;
+  /** Written before the clients start. */
+  readonly preload?: Puts;
 }
 
 const usual: Traffic = {
@@ -76,12 +95,32 @@ const large: Traffic = { ...usual, valueBytes: 10_000 };
 /** Twice what Quoin applies ahead of its disk (`aheadBytesMax` in src/server/raft/raft-node.ts). */
 const backlogBytes = 16 << 20;
 
+const light: Traffic = { ...usual, members: 1, kinds: ["one"] };
+
+/**
+ * Quoin merges when it has four tables of 32 MiB (src/storage/backend/rocks-space.ts). The clients
+ * write 300 kB a second, and so complete the fourth during the trouble.
+ */
+const nearlyMerging = { seconds: 50, preload: { count: 504, valueBytes: 250_000, keys: 504 } };
+const loneWriter: Traffic = {
+  ...light,
+  putsPerSecond: 10,
+  valueBytes: 30_000,
+  isIdleBefore: true,
+};
+const threeWriters: Traffic = { ...loneWriter, members: 3, putsPerSecond: 4, valueBytes: 25_000 };
+const tenMegabytes: Trouble = { kind: "limitedDisk", limit: { of: "bytes", perSecond: 10e6 } };
+
 /** A row for each of `victims`. */
 const each = (
   name: string,
   victims: readonly Victims[],
   trouble: Trouble,
-  { seconds = 20, traffic = usual } = {},
+  {
+    seconds = 20,
+    traffic = usual,
+    preload,
+  }: Partial<Pick<Row, "seconds" | "traffic" | "preload">> = {},
 ): Row[] =>
   victims.map((who) => ({
     name: `${name}: ${traffic.members === 1 ? "only member" : who}`,
@@ -89,6 +128,7 @@ const each = (
     trouble,
     seconds,
     traffic,
+    ...(preload && { preload }),
   }));
 
 const either = ["leader", "follower"] as const;
@@ -155,7 +195,51 @@ export const rows: readonly Row[] = [
     connections: 6,
   }),
   each("rolling restart", ["all"], { kind: "restart" }, { seconds: 10 }),
+  each("disk of 10 MB/s", ["all"], tenMegabytes, { ...nearlyMerging, traffic: loneWriter }),
+  each("disk of 10 MB/s", ["all"], tenMegabytes, { ...nearlyMerging, traffic: threeWriters }),
+  each(
+    "disk of 100 writes a second",
+    ["all"],
+    { kind: "limitedDisk", limit: { of: "operations", perSecond: 100 } },
+    { ...nearlyMerging, traffic: { ...loneWriter, putsPerSecond: 3, valueBytes: 100_000 } },
+  ),
+  each(
+    "another program fills the disk",
+    ["all"],
+    { kind: "fullDisk", puts: { count: 200, valueBytes: 50_000, keys: 20, compactEvery: 25 } },
+    // The compaction leaves free pages in etcd's database, as in any store that has run for a while.
+    { traffic: light, preload: { count: 150, valueBytes: 50_000, keys: 20, compactEvery: 150 } },
+  ),
+  each(
+    "10 MB behind on a link of 4 Mbit/s",
+    ["follower"],
+    { kind: "narrowLink", bytesPerSecond: 500_000, missedBytes: 10e6 },
+    { seconds: 100 },
+  ),
+  each(
+    "restart in 192 MiB",
+    ["all"],
+    {
+      kind: "littleMemory",
+      limitBytes: 192 << 20,
+      puts: { count: 1000, valueBytes: 200_000, keys: 10, compactEvery: 200 },
+    },
+    { traffic: light },
+  ),
+  each(
+    "SIGTERM during slow writes",
+    ["follower"],
+    { kind: "stopDuringWrites", delayMs: 300 },
+    // These clients send new requests to the other members, so only those under way can fail.
+    { seconds: 5, traffic: { ...usual, kinds: ["all"], putsPerSecond: 10 } },
+  ),
 ].flat();
+
+/** In the rows about limits, a member that ends counts against its store. In the others, it fails the trial. */
+export const isAboutLimits = ({ trouble }: Row): boolean =>
+  ["limitedDisk", "fullDisk", "narrowLink", "littleMemory", "stopDuringWrites"].includes(
+    trouble.kind,
+  );
 
 /** Such a row would disturb other rows, or its figures depend on free processors. */
 export const runsAlone = ({ trouble }: Row): boolean =>

@@ -1,5 +1,7 @@
 // A cluster with default flags, and with the means that one row's trouble needs.
 
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../rigs/free-ports.ts";
@@ -8,10 +10,12 @@ import type { LoopDisk } from "../../rigs/loop-disk.ts";
 import type { Member, Program } from "../../rigs/members/member.ts";
 import { Network } from "../../rigs/network.ts";
 import { callerAmong } from "../../rigs/proc.ts";
+import { DiskGroup, MemoryGroup } from "../cgroups.ts";
 import { leaderOf } from "../cluster.ts";
 import { temporaryFolder } from "../processes.ts";
 import { createOnDisks } from "../sick/stage.ts";
-import type { Row } from "./rows.ts";
+import { putAll } from "./puts.ts";
+import { isAboutLimits, type Row } from "./rows.ts";
 import { SlowSyncs } from "./slow-syncs.ts";
 
 /** One run of one row on one store. */
@@ -29,6 +33,10 @@ export interface Host {
   readonly disk: LoopDisk;
   /** Set in the rows with slow disks. */
   readonly syncs: SlowSyncs | undefined;
+  /** Set in the rows that limit the disk's rate. */
+  readonly diskGroup: DiskGroup | undefined;
+  /** Set in the row that limits memory. */
+  readonly memoryGroup: MemoryGroup | undefined;
   readonly start: () => void;
 }
 
@@ -41,7 +49,26 @@ export interface Stage {
   readonly load: (targets: readonly Host[], ...flags: string[]) => Load;
 }
 
-const diskBytes = 4 * 2 ** 30;
+export interface Scene extends Stage {
+  readonly victims: readonly Host[];
+  readonly durationMs: number;
+}
+
+/** Kubernetes' default. */
+export const gracePeriodMs = 30_000;
+
+/** Below about 8 GB, Quoin keeps a shorter log and flushes sooner, which would spare it the worst of a limit. */
+const diskBytesFor = (row: Row): number => (isAboutLimits(row) ? 9 : 4) * 2 ** 30;
+
+/** Resolves when the new process serves, or has ended. */
+export async function startAgain({ member, start }: Host): Promise<void> {
+  start();
+  try {
+    await member.ready();
+  } catch (error) {
+    if (member.running) throw error;
+  }
+}
 
 /** Returns each member's flags. */
 async function proxyPeers(members: readonly Member[], network: Network): Promise<string[][]> {
@@ -69,26 +96,37 @@ async function proxyPeers(members: readonly Member[], network: Network): Promise
 
 /** Everything ends with the stack. */
 export async function createStage(
-  { row: { trouble, traffic }, program, tool, folder }: Trial,
+  { row, program, tool, folder }: Trial,
   stack: AsyncDisposableStack,
 ): Promise<Stage> {
+  const { trouble, traffic, preload } = row;
   const network = stack.use(new Network());
+  // The members end first.
+  const groups = stack.use(new DisposableStack());
   const { members, disks } = await createOnDisks(
     program,
     traffic.members,
     "plain",
-    diskBytes,
+    diskBytesFor(row),
     stack,
   );
-  const hasProxies = trouble.kind === "slowLinks" || trouble.kind === "oneWayLinks";
+  const hasProxies = ["slowLinks", "oneWayLinks", "narrowLink", "stopDuringWrites"].includes(
+    trouble.kind,
+  );
   const flags = hasProxies ? await proxyPeers(members, network) : [];
   const hosts = members.map((member, i): Host => {
     const syncs =
       trouble.kind === "slowDisk" ? new SlowSyncs(program, temporaryFolder(stack)) : undefined;
+    const disk = disks[i]!;
+    const diskGroup =
+      trouble.kind === "limitedDisk" ? groups.use(new DiskGroup(disk.device)) : undefined;
+    const memoryGroup =
+      trouble.kind === "littleMemory" ? groups.use(new MemoryGroup(trouble.limitBytes)) : undefined;
+    const command = (diskGroup ?? memoryGroup)?.wrap(program.command) ?? program.command;
     // These flags replace those of the other benchmarks.
     const start = (): void =>
-      member.start({ program: syncs?.program ?? program, flags: flags[i] ?? [] });
-    return { member, disk: disks[i]!, syncs, start };
+      member.start({ program: syncs?.program ?? { ...program, command }, flags: flags[i] ?? [] });
+    return { member, disk, syncs, diskGroup, memoryGroup, start };
   });
   stack.defer(() => {
     for (const [i, { member }] of hosts.entries())
@@ -99,6 +137,12 @@ export async function createStage(
   // Quoin loads its gateway at the first request. On a busy machine, that pause can cause an election.
   for (const { endpoint } of members) {
     await (await fetch(`${endpoint}/v3/maintenance/status`, { method: "POST", body: "{}" })).text();
+  }
+  if (preload !== undefined) {
+    const done = await putAll(await leaderOf(members), preload);
+    assert(done === preload.count, `the store took only ${done} puts before the trouble`);
+    await Promise.all(members.map((member) => member.ready()));
+    execFileSync("sync", ["-f", ...members.map(({ dataDir }) => dataDir)]);
   }
   hosts.unshift(...hosts.splice(members.indexOf(await leaderOf(members)), 1));
   const hasAuth = trouble.kind === "flood" && trouble.of === "logins";

@@ -10,8 +10,16 @@ import { until } from "../../rigs/until.ts";
 import { leaderOf } from "../cluster.ts";
 import { exitOnSignals } from "../processes.ts";
 import type { Sighting, Span } from "../sick/figures.ts";
-import { type Counts, countsOf, dueMsOf, isBad, kindOf, type Outcome } from "./figures.ts";
-import type { ClientKind, Row, Traffic } from "./rows.ts";
+import {
+  type Counts,
+  countsOf,
+  dueMsOf,
+  isBad,
+  kindOf,
+  longestPutSecondsOf,
+  type Outcome,
+} from "./figures.ts";
+import { type ClientKind, isAboutLimits, type Row, type Traffic } from "./rows.ts";
 import { createStage, type Trial } from "./stage.ts";
 import { cause } from "./troubles.ts";
 
@@ -120,12 +128,20 @@ async function run(trial: Trial): Promise<Outcome> {
   }
   await finish(clients);
   checkNoEscape(row, sightings, span);
-  for (const member of members) assert(member.running, `a member has ended:\n${member.logTail(5)}`);
+  const ended = members.filter(({ running }) => !running);
+  assert(isAboutLimits(row) || ended.length === 0, `a member has ended:\n${ended[0]?.logTail(5)}`);
   const counts = Object.fromEntries(traffic.kinds.map((kind) => [kind, count(kind)]));
   const idleShare = processors().idle;
   await meetOthers();
   process.stdin.destroy();
-  return { counts, evidence, idleShare, errors: errorsOf(sightings, traffic) };
+  return {
+    counts,
+    endedMembers: ended.length,
+    longestPutSeconds: longestPutSecondsOf(sightings, traffic, span),
+    evidence,
+    idleShare,
+    errors: errorsOf(sightings, traffic),
+  };
 }
 
 exitOnSignals();

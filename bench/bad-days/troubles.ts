@@ -7,13 +7,9 @@ import { begun, finish } from "../../rigs/load.ts";
 import type { Condition } from "../../rigs/network.ts";
 import { threadStatesOf } from "../../rigs/proc.ts";
 import { CpuGroups } from "../cgroups.ts";
+import { fillUp, limitDisks, narrowLink, restartInMemory } from "./limits.ts";
 import type { Row, Stutter, Trouble } from "./rows.ts";
-import type { Host, Stage } from "./stage.ts";
-
-interface Scene extends Stage {
-  readonly victims: readonly Host[];
-  readonly durationMs: number;
-}
+import { gracePeriodMs, type Host, type Scene, type Stage, startAgain } from "./stage.ts";
 
 const backlogValueBytes = 400_000;
 /** Without a queue, a put takes a few milliseconds, and a login less than a tenth of a second. */
@@ -133,14 +129,39 @@ async function restart({ victims, durationMs }: Scene): Promise<string> {
   for (const { member, start } of victims.toReversed()) {
     if (timesMs.length > 0) await delay(durationMs / (victims.length - 1));
     const [oldPid, stoppedMs] = [member.pid, Date.now()];
-    // Kubernetes' default grace period.
-    await member.stop("SIGTERM", 30_000);
+    await member.stop("SIGTERM", gracePeriodMs);
     start();
     await member.ready();
     assert(member.pid !== oldPid, "a member kept its process");
     timesMs.push(Date.now() - stoppedMs);
   }
   return `new processes served ${timesMs.join(", ")} ms after SIGTERM`;
+}
+
+async function stopDuringWrites(
+  { victims, network, durationMs }: Scene,
+  delayMs: number,
+): Promise<string> {
+  const host = victims[0]!;
+  const { member } = host;
+  const timeOf = async (work: () => Promise<unknown>): Promise<number> => {
+    const fromMs = Date.now();
+    await work();
+    return Date.now() - fromMs;
+  };
+  using rule = network.impose((...ends) =>
+    ends.includes(member.name) ? { kind: "delay", ms: delayMs } : undefined,
+  );
+  await delay(durationMs);
+  const putMs = await timeOf(async () => {
+    using client = member.client();
+    await client.kv.put("/probe", "");
+  });
+  assert(putMs >= 2 * delayMs, `a put at the member took only ${putMs} ms`);
+  const stopMs = await timeOf(() => member.stop("SIGTERM", gracePeriodMs));
+  rule[Symbol.dispose]();
+  await startAgain(host);
+  return `a put at the member took ${putMs} ms just before SIGTERM, and the stop ${stopMs} ms`;
 }
 
 export function cause({ trouble, victims, seconds }: Row, stage: Stage): Promise<string> {
@@ -165,5 +186,15 @@ export function cause({ trouble, victims, seconds }: Row, stage: Stage): Promise
       return flood(scene, trouble);
     case "restart":
       return restart(scene);
+    case "limitedDisk":
+      return limitDisks(scene, trouble.limit);
+    case "fullDisk":
+      return fillUp(scene, trouble.puts);
+    case "narrowLink":
+      return narrowLink(scene, trouble);
+    case "littleMemory":
+      return restartInMemory(scene, trouble);
+    case "stopDuringWrites":
+      return stopDuringWrites(scene, trouble.delayMs);
   }
 }

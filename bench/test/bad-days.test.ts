@@ -5,14 +5,22 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { type Counts, countsOf, type Outcome } from "../bad-days/figures.ts";
+import { type Counts, countsOf, longestPutSecondsOf, type Outcome } from "../bad-days/figures.ts";
 import { reportOf } from "../bad-days/report.ts";
 import { rows } from "../bad-days/rows.ts";
-import { linesOf, partOf } from "../markdown.ts";
+import { cellOf, linesOf, partOf } from "../markdown.ts";
 import type { Sighting } from "../sick/figures.ts";
 
 const row = rows.find(({ name }) => name === "hung disk: follower")!;
 const well: Counts = { failedRequests: 0, lostLeases: 0, staleWatches: 0, recoverySeconds: 0 };
+const calm: Outcome = {
+  counts: { one: well },
+  endedMembers: 0,
+  longestPutSeconds: 0,
+  evidence: "",
+  idleShare: 1,
+  errors: {},
+};
 
 /** Of the clients 3 to 5, with a trouble from second 10 to second 30. */
 const count = (...sightings: Sighting[]): Counts =>
@@ -63,7 +71,7 @@ test("a cell has a verdict only beyond the spread, and only with all its runs", 
     failures.map((failedRequests) =>
       failedRequests === undefined
         ? undefined
-        : { counts: { all: { ...well, failedRequests } }, evidence: "", idleShare: 1, errors: {} },
+        : { ...calm, counts: { all: { ...well, failedRequests } } },
     );
   const cell = (quoin: (number | undefined)[], etcd: number[]): string | undefined =>
     linesOf(reportOf([{ row, quoin: runs(quoin), etcd: runs(etcd) }]).text)[1]?.[2];
@@ -71,6 +79,29 @@ test("a cell has a verdict only beyond the spread, and only with all its runs", 
   assert.equal(cell([10, 4, 9], [0, 4, 1]), "9 (4–10) / 1 (0–4)");
   assert.equal(cell([0, 0, 0], [2, 1, 1]), "0 / 1 (1–2) better");
   assert.equal(cell([0, undefined, 0], [1, 1, 1]), "no result / 1");
+});
+
+test("the longest put is one from the trouble on, and a failed one counts with the timeout", () => {
+  const longest = (...sightings: Sighting[]): number =>
+    longestPutSecondsOf(sightings, row.traffic, { fromMs: 10_000, toMs: 30_000 });
+  const others = [saw("put", 0, 9000, { tookMs: 3000 }), saw("get", 0, 20_000, { tookMs: 3000 })];
+  assert.equal(longest(...others, saw("put", 8, 31_000, { tookMs: 1234 })), 1.2);
+  assert.equal(longest(saw("put", 0, 20_000, { error: "refused" })), 5);
+});
+
+test("within limits, a member that ends and a long put count against their store", () => {
+  const limited = rows.find(({ name }) => name === "disk of 10 MB/s: only member")!;
+  const { text, cells } = reportOf([
+    {
+      row: limited,
+      quoin: [{ ...calm, longestPutSeconds: 3 }],
+      etcd: [{ ...calm, endedMembers: 1 }],
+    },
+  ]);
+  const second = text.split("\n\n").at(-1)!;
+  assert.equal(cellOf(second, [limited.name], "ended members"), "0 / 1 better");
+  assert.equal(cellOf(second, [limited.name], "longest put, s"), "3 / 0 **worse**");
+  assert.deepEqual(cells, { better: 1, same: 4, worse: 1, unknown: 0 });
 });
 
 test("each row has its own name, and the results have a place for the table", () => {
