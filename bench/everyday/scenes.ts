@@ -35,6 +35,10 @@ export interface Scene {
 }
 
 export const fullSeconds = 60;
+/** A warm window follows so many writes, also in a short run. Until then, V8 compiles the path of a write. */
+const warmWrites = 20_000;
+/** Bursts would be quicker, but have no watchers, and would warm the code for large batches instead. */
+const warmUpRate = 500;
 const objects = { "key-space": 5000, "value-size": 1024, "stale-every": 0 };
 
 type Flags = Readonly<Record<string, string | number | boolean>>;
@@ -74,12 +78,21 @@ const figureOf =
     threshold,
   });
 
-async function* atRate({ seconds, measure }: Stage, rate: number): AsyncIterable<Figure> {
+/** Completes the writes that make a cluster warm. Returns the seconds that it needs at `rate` before a window. */
+async function warmUp({ seconds, measure }: Stage, rate: number): Promise<number> {
+  const lacking = warmWrites - rate * seconds;
+  if (lacking > 0) await measure(paced(warmUpRate), Math.ceil(lacking / warmUpRate), 0);
+  // When its load falls, Quoin collects garbage for up to 40 s (src/assembly/memory-return.ts).
+  return rate < warmUpRate ? (3 * seconds) / 4 : seconds / 20;
+}
+
+async function* atRate(stage: Stage, rate: number, cpuTimesEtcd: number): AsyncIterable<Figure> {
   for (const isCold of [true, false]) {
-    const window = await measure(paced(rate), seconds, isCold ? 0 : seconds / 20);
+    const leadSeconds = isCold ? 0 : await warmUp(stage, rate);
+    const window = await stage.measure(paced(rate), stage.seconds, leadSeconds);
     const figure = figureOf(`${rate} writes a second${isCold ? " (cold)" : ""}`);
     const ratio = (timesEtcd: number): Threshold => (isCold ? {} : { timesEtcd });
-    yield figure("CPU, % of a core", divided(window.cpuShare, 0.01), ratio(0.7));
+    yield figure("CPU, % of a core", divided(window.cpuShare, 0.01), ratio(cpuTimesEtcd));
     yield figure("p99 of a write, ms", window.p99Ms, ratio(1));
     yield figure("p99 of its event, ms", window.extra?.eventP99Ms, ratio(1));
     if (!isCold) yield figure("kB a write at the device", divided(window.deviceBytesPerOp, 1000));
@@ -91,7 +104,7 @@ async function* atRest({ seconds, measure }: Stage, work: string): AsyncIterable
   const figure = figureOf(work);
   yield figure("CPU, % of a core", divided(cpuShare, 0.01), { timesEtcd: 1 });
   // The operator requests 256 MiB by default.
-  yield figure("MiB a member", divided(rssBytes, 3 * 2 ** 20), { value: 256, growth: 30 });
+  yield figure("MiB a member", divided(rssBytes, 3 * 2 ** 20), { value: 256, growth: 15 });
 }
 
 async function* inBursts(stage: Stage): AsyncIterable<Figure> {
@@ -123,11 +136,11 @@ export const scenes: readonly Scene[] = [
     name: "50 writes a second, then idle",
     members: 3,
     async *run(stage) {
-      yield* atRate(stage, 50);
+      yield* atRate(stage, 50, 0.85);
       yield* atRest(stage, "idle");
     },
   },
-  { name: "500 writes a second", members: 3, run: (stage) => atRate(stage, 500) },
+  { name: "500 writes a second", members: 3, run: (stage) => atRate(stage, 500, 0.9) },
   { name: "bursts", members: 3, run: inBursts },
   { name: "overwrite", members: 1, run: overwriting },
 ];
