@@ -55,18 +55,27 @@ function chartRow(figures: Figures, name: string): ChartRow {
 function everydaySection(recorded: string): string {
   const [failure] = /^(etcd|quoin) failed.*/m.exec(recorded) ?? [];
   if (failure !== undefined) throw new Error(`${resultsPage} says: ${failure}: measure it again`);
+  const coldOf = (work: string, column: string): string =>
+    cellOf(recorded, [work.replace(":", " (cold):")], column) ?? "-";
   const lines = linesOf(recorded)
     .slice(1)
-    .filter(([work = ""]) => !/\(cold\)|: times /.test(work));
+    .filter(([work = ""]) => !/\(cold\)|: times /.test(work))
+    .map(([work = "", etcd = "", quoin = ""]) => [
+      work,
+      etcd,
+      quoin,
+      coldOf(work, "etcd"),
+      coldOf(work, "Quoin"),
+    ]);
   if (lines.length === 0) return "";
   return [
     "## Everyday work",
     table(
-      ["Three members with TLS; lower is better", "etcd", "Quoin"],
-      lines.map((cells) => cells.slice(0, 3)),
+      ["Three members with TLS; lower is better", "etcd", "Quoin", "etcd, cold", "Quoin, cold"],
+      lines,
     ),
     "The writes are those of Kubernetes, and a burst has 5,000. CPU and bytes are sums over the members. " +
-      "[The results](../bench/RESULTS.md#everyday-work) also have members that have just started.",
+      "*Cold* members have just started. [The results](../bench/RESULTS.md#everyday-work) also have the ratios.",
   ].join("\n\n");
 }
 

@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { everydayTable, type Sample } from "../everyday/report.ts";
-import type { Threshold } from "../everyday/scenes.ts";
+import { fullSeconds, type Stage, scenes, type Threshold } from "../everyday/scenes.ts";
 import { cellOf, linesOf, withPart } from "../markdown.ts";
+import { fullSizes } from "../matrix.ts";
+import type { Measurement } from "../report.ts";
 import { summaryFiles } from "../summary.ts";
 
 type Values = readonly (number | undefined)[];
@@ -35,12 +37,30 @@ test("an everyday figure holds up to its lowest threshold, and never without a m
   }
 });
 
-test("the manual begins with the warm everyday rows, unless the run has failed", () => {
+test("a warm window follows 20,000 writes and a lead at its own rate, also in a short run", async () => {
+  for (const scene of scenes.filter(({ name }) => name.includes("writes a second"))) {
+    for (const seconds of [fullSeconds, 5]) {
+      let writes = 0;
+      let last = { writesBefore: 0, leadSeconds: 0 };
+      const measure: Stage["measure"] = async ({ flags }, windowSeconds, leadSeconds) => {
+        const rate = Number(/-rate=(\d+)/.exec(flags(fullSizes).join(" "))?.[1]);
+        if (rate > 0) last = { writesBefore: writes, leadSeconds };
+        writes += rate * (leadSeconds + windowSeconds);
+        return {} as Measurement;
+      };
+      await Array.fromAsync(scene.run({ seconds, measure }));
+      assert.ok(last.writesBefore >= 20_000, `${scene.name}: ${last.writesBefore}`);
+      assert.ok(last.leadSeconds > 0);
+    }
+  }
+});
+
+test("the manual begins with the warm everyday figures and the cold ones beside them, unless the run has failed", () => {
   const results = readFileSync(join(root, "bench/RESULTS.md"), "utf8");
   const pageOf = (text: string): string =>
     summaryFiles(withPart(results, "everyday", text))["docs/performance.md"] ?? "";
   const samples = [...samplesOf("writes (cold)", [7, 8, 9]), ...samplesOf("writes", [1234, 2, 3])];
   const text = everydayTable(samples, ["earlier"]);
-  assert.deepEqual(linesOf(pageOf(text))[1], ["writes: CPU", "1,230", "2"]);
+  assert.deepEqual(linesOf(pageOf(text))[1], ["writes: CPU", "1,230", "2", "7", "8"]);
   assert.throws(() => pageOf(`${text}\n\nquoin failed in "bursts": timeout`), /measure it again/);
 });
