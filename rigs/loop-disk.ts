@@ -1,10 +1,12 @@
-// A real ext4 file system on a loop device, for tests of power losses and hung disks.
+// A real file system on a loop device, for tests of power losses and hung disks.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { mayMount } from "./may-mount.ts";
+
+export type FileSystem = "ext4" | "xfs";
 
 /**
  * Mounted in the mount namespace of a child that exits with this process, so no mount is leaked.
@@ -16,13 +18,13 @@ export class LoopDisk {
   /** Set from a freeze until its thaw. The end of the process's input thaws the file system. */
   #freezer: { readonly child: ChildProcess; readonly exit: Promise<unknown> } | undefined;
 
-  constructor(dir: string, sizeBytes: number) {
+  constructor(dir: string, sizeBytes: number, type: FileSystem = "ext4") {
     this.#image = path.join(dir, "image");
     this.#mount = path.join(dir, "mount");
     fs.mkdirSync(this.#mount);
     fs.writeFileSync(this.#image, "");
     fs.truncateSync(this.#image, sizeBytes);
-    run("mkfs.ext4", "-q", "-F", this.#image);
+    run(`mkfs.${type}`, "-q", type === "ext4" ? "-F" : "-f", this.#image);
   }
 
   /** Mounts the file system and returns its path for this process. */
@@ -110,9 +112,9 @@ function run(program: string, ...args: string[]): void {
 }
 
 /** The reason to skip the test, or false. */
-export function obstacle(): string | false {
+export function obstacle(type: FileSystem = "ext4"): string | false {
   if (!mayMount()) return "needs the right to mount a file system";
-  for (const program of ["mkfs.ext4", "mount", "unshare", "perl", "fsfreeze"]) {
+  for (const program of [`mkfs.${type}`, "mount", "unshare", "perl", "fsfreeze"]) {
     try {
       execFileSync("sh", ["-c", `command -v ${program}`], { stdio: "ignore" });
     } catch {

@@ -1,11 +1,11 @@
-// Members that each have a small ext4 file system of their own.
+// Members that each have a small file system of their own.
 
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "../../src/client/index.ts";
-import { LoopDisk } from "../loop-disk.ts";
+import { type FileSystem, LoopDisk } from "../loop-disk.ts";
 import { until } from "../until.ts";
 import { createMembers, type Member, quoin } from "./member.ts";
 
@@ -15,12 +15,13 @@ export async function membersOnDisks(
   count: number,
   diskBytes: number,
   flags: readonly string[],
+  type?: FileSystem,
 ): Promise<Member[]> {
   const folder = fs.mkdtempSync(join(tmpdir(), "quoin-process-"));
   stack.defer(() => fs.rmSync(folder, { recursive: true, force: true }));
   const members = await createMembers(quoin, folder, count, flags);
   for (const member of members) {
-    const disk = new LoopDisk(fs.mkdtempSync(join(folder, "disk-")), diskBytes);
+    const disk = new LoopDisk(fs.mkdtempSync(join(folder, "disk-")), diskBytes, type);
     fs.symlinkSync(await disk.up(), member.dataDir);
     stack.defer(() => disk.down());
     stack.use(member);

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { obstacle } from "../../rigs/loop-disk.ts";
+import { type FileSystem, obstacle } from "../../rigs/loop-disk.ts";
 import type { Member } from "../../rigs/members/member.ts";
 import { fillDisk, membersOnDisks, putRandom, watchSpace } from "../../rigs/members/small-disks.ts";
 import { until } from "../../rigs/until.ts";
@@ -63,19 +63,17 @@ function reservedBytes({ pid }: Member): number {
 }
 
 /** The disk has 512 MiB. So a memtable has about 4 MiB, and the reserve four times that. */
-async function memberWithReserve(stack: AsyncDisposableStack): Promise<Member> {
-  const [member] = (await membersOnDisks(stack, 1, 512 * mib, [])) as [Member];
+async function memberWithReserve(stack: AsyncDisposableStack, type?: FileSystem): Promise<Member> {
+  const [member] = (await membersOnDisks(stack, 1, 512 * mib, [], type)) as [Member];
   member.start();
   await member.ready();
   await until("the reserve", async () => reservedBytes(member) > 12 * mib);
   return member;
 }
 
-test("on a disk that others have filled, a member warns, flushes and restarts", {
-  skip,
-}, async () => {
+async function outlastFullDisk(type: FileSystem): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const member = await memberWithReserve(stack);
+  const member = await memberWithReserve(stack, type);
   fillDisk(member, 0);
   using client = member.client();
   const puts = (4.5 * mib) / valueBytes;
@@ -93,7 +91,13 @@ test("on a disk that others have filled, a member warns, flushes and restarts", 
   await member.ready();
   using again = member.client();
   assert.equal((await again.kv.get("key/", { prefix: true, countOnly: true })).count, puts);
-});
+}
+
+// A full XFS also refuses to create a file.
+for (const type of ["ext4", "xfs"] as const) {
+  const name = `on ${type} that others have filled, a member warns, flushes and restarts`;
+  test(name, { skip: obstacle(type) }, () => outlastFullDisk(type));
+}
 
 test("the log takes the reserve in parts, so that other programs do not get the rest", {
   skip,

@@ -4,7 +4,7 @@ import type RocksDB from "rocksdb-native";
 import { errorOf } from "../../lib/caught.ts";
 import type { SpaceReserve } from "../../ports/index.ts";
 import { TableSet } from "../tables/index.ts";
-import { count, freeBytesAt, unmergedTablesMax } from "./rocks-space.ts";
+import { count, freeBytesAt, makeRoomForLog, unmergedTablesMax } from "./rocks-space.ts";
 
 /** A merge deletes a listed table only if it ends in the moment before the table is opened. */
 const attempts = 3;
@@ -76,6 +76,7 @@ export class BulkTables {
     const mergeBytes = await count(this.#db, "total-sst-files-size");
     const freeBytes = (await freeBytesAt(this.#dir, this.#reserve)) ?? 0;
     if (freeBytes < mergeBytes + 4 * this.#memtableBytes) return false;
+    await makeRoomForLog(this.#dir, this.#reserve);
     await this.#db.flush();
     return true;
   }

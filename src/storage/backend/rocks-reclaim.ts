@@ -4,7 +4,7 @@ import RocksDB from "rocksdb-native";
 import { decimalSize } from "../../lib/text/sizes.ts";
 import type { Reclaim, SpaceReserve } from "../../ports/index.ts";
 import { bottomLevel, defaultTableBytes, runsOf } from "../tables/index.ts";
-import { count, freeBytesAt } from "./rocks-space.ts";
+import { count, freeBytesAt, makeRoomForLog } from "./rocks-space.ts";
 import { NoRoomError } from "./types.ts";
 
 /** The most that a table needs for a row besides its key and value, and for the deletion of a row. */
@@ -41,6 +41,7 @@ export async function reclaim(engine: Reclaimed, request: Reclaim): Promise<bool
   const checkRoom = () => requireRoom(engine, request, Math.max(liveBytes, liveBytesOf(request)));
   // The flush deletes RocksDB's log. It may also start a merge.
   await checkRoom();
+  await makeRoomForLog(engine.dir, engine.reserve);
   await db().flush();
   const { deletedRows } = request.live();
   const { SKIP, FORCE } = RocksDB.constants.bottommostLevelCompaction;

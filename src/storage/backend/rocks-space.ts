@@ -18,6 +18,10 @@ const resumeMs = 15_000;
 const resumePollMs = 100;
 /** What a memtable needs for an entry besides its value, with a short key. */
 const entryBytes = 64;
+/** RocksDB takes a memtable for full a little below its size. */
+const fullShare = 0.75;
+/** XFS creates a file only if it has some hundred kilobytes free. */
+const newFileBytes = 1024 * 1024;
 
 /**
  * The size of a memtable for an engine in `dir`, whose parent exists. RocksDB reserves as much on the disk
@@ -37,6 +41,25 @@ export async function freeBytesAt(
 ): Promise<number | undefined> {
   const { bavail, blocks, frsize } = await statfs(dir);
   return blocks === 0 ? undefined : bavail * frsize + ((await reserve?.heldBytesAt(dir)) ?? 0);
+}
+
+/**
+ * Call this before RocksDB may begin a new log, as it does for each flush. If it cannot create that file, it
+ * never resumes. So the reserve cannot wait for this failure. Never rejects.
+ */
+export async function makeRoomForLog(
+  dir: string,
+  reserve: SpaceReserve | undefined,
+): Promise<void> {
+  if (reserve === undefined) return;
+  try {
+    for (;;) {
+      const { bfree, frsize } = await statfs(dir);
+      if (bfree * frsize >= newFileBytes || !(await reserve.release(1))) return;
+    }
+  } catch {
+    // The engine's own call reports a broken disk.
+  }
 }
 
 /** The binding has one code for all errors of the disk. */
@@ -76,6 +99,13 @@ export class FullDiskRetry {
 export const count = async (db: RocksDB, name: string): Promise<number> =>
   Number(await db.getProperty(`rocksdb.${name}`));
 
+interface GateEvents {
+  /** A flush or a merge has failed. A failed merge makes no write fail. */
+  readonly onFailure: () => Promise<void>;
+  /** The next write may begin a new memtable and a new log. */
+  readonly onNearlyFull: () => Promise<void>;
+}
+
 /**
  * Holds a write back while both memtables are full. RocksDB would do that itself, but if the flush
  * then finds the disk full, that write waits for free space and never fails. A later write fails at once.
@@ -83,37 +113,48 @@ export const count = async (db: RocksDB, name: string): Promise<number> =>
 export class FlushGate {
   readonly #db: RocksDB;
   readonly #memtableBytes: number;
-  readonly #onFailure: () => Promise<void>;
+  readonly #events: GateEvents;
   /** Written since RocksDB last had nothing to flush. */
   #bytes = 0;
   /** RocksDB's count of failures at that time. */
   #errors = 0;
+  /** This much more can be written before the memtable may be full. */
+  #safeBytes = 0;
 
-  /** `onFailure` is told of failed flushes and merges. A failed merge makes no write fail. */
-  constructor(db: RocksDB, memtableBytes: number, onFailure: () => Promise<void>) {
+  constructor(db: RocksDB, memtableBytes: number, events: GateEvents) {
     this.#db = db;
-    this.#onFailure = onFailure;
+    this.#events = events;
     this.#memtableBytes = memtableBytes;
   }
 
   /** Call this before each write. It asks RocksDB only if a memtable may have filled. */
   async admit(ops: readonly WriteOp[]): Promise<void> {
     if (this.#bytes >= this.#memtableBytes / 2) await this.#awaitRoom();
-    for (const op of ops) {
-      this.#bytes += entryBytes + (op.kind === "put" ? op.key.byteLength + op.value.byteLength : 0);
+    if (this.#safeBytes <= 0) {
+      // The sizes below are estimates, so only half of the room counts.
+      this.#safeBytes = (await this.#roomBytes()) / 2;
+      if (this.#safeBytes <= 0) await this.#events.onNearlyFull();
     }
+    for (const op of ops) {
+      const bytes = entryBytes + (op.kind === "put" ? op.key.byteLength + op.value.byteLength : 0);
+      this.#bytes += bytes;
+      this.#safeBytes -= bytes;
+    }
+  }
+
+  async #roomBytes(): Promise<number> {
+    return fullShare * this.#memtableBytes - (await count(this.#db, "cur-size-active-mem-table"));
   }
 
   async #awaitRoom(): Promise<void> {
     const db = this.#db;
     while ((await count(db, "num-immutable-mem-table")) > 0) {
-      // RocksDB takes a memtable for full a little below its size.
-      if ((await count(db, "cur-size-active-mem-table")) < 0.75 * this.#memtableBytes) return;
+      if ((await this.#roomBytes()) > 0) return;
       if ((await count(db, "background-errors")) > this.#errors) return;
       await pause(flushPollMs);
     }
     const errors = await count(db, "background-errors");
-    if (errors > this.#errors) await this.#onFailure();
+    if (errors > this.#errors) await this.#events.onFailure();
     this.#errors = errors;
     this.#bytes = 0;
   }

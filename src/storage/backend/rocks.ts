@@ -23,6 +23,7 @@ import { reclaim } from "./rocks-reclaim.ts";
 import {
   FlushGate,
   FullDiskRetry,
+  makeRoomForLog,
   memtableBytesFor,
   removeOldInfoLogs,
   trimInfoLog,
@@ -264,7 +265,10 @@ class RocksEngine extends RocksReads implements Engine {
     this.#dir = dir;
     this.#memtableBytes = memtableBytes;
     this.#retry = new FullDiskRetry(options.reserve);
-    this.#gate = new FlushGate(db, memtableBytes, () => this.#retry.release());
+    this.#gate = new FlushGate(db, memtableBytes, {
+      onFailure: () => this.#retry.release(),
+      onNearlyFull: () => makeRoomForLog(dir, options.reserve),
+    });
     this.#bulk =
       options.readOnly === true
         ? undefined
@@ -304,6 +308,7 @@ class RocksEngine extends RocksReads implements Engine {
   }
 
   async flush(): Promise<void> {
+    await makeRoomForLog(this.#dir, this.options.reserve);
     await this.#retry.run(() => this.db.flush());
     await this.#trim();
     await waitForMerge(this.db, this.#memtableBytes);
