@@ -78,12 +78,18 @@ export class ReserveFile implements SpaceReserve {
     if (type === tmpfsType || this.#heldBytes >= wantedBytes) return;
     if (bavail * frsize < 2 * wantedBytes) return;
     this.#file ??= await open(dir, unnamedFile, 0o600);
-    await loadAllocate()(this.#file.fd, 0, 0, wantedBytes);
+    // statfs does not show a user's quota, and the engine does not survive reaching one.
+    const triedBytes = 1.5 * wantedBytes;
+    await loadAllocate()(this.#file.fd, 0, 0, triedBytes);
     // The call may fail halfway, and some file systems allocate nothing.
     const { dev, blocks } = await this.#file.stat();
+    const hasRoom = blocks * 512 >= triedBytes;
+    await this.#file.truncate(hasRoom ? wantedBytes : this.#heldBytes);
+    await this.#file.sync();
+    if (!hasRoom) throw new Error(`the file system has not allocated ${triedBytes} bytes`);
     this.#device = dev;
-    this.#heldBytes = Math.min(wantedBytes, blocks * 512);
-    this.#fullBytes = this.#heldBytes;
+    this.#heldBytes = wantedBytes;
+    this.#fullBytes = wantedBytes;
   }
 
   #inTurn<T>(change: () => Promise<T>): Promise<T> {
