@@ -152,7 +152,7 @@ export const stages: readonly Stage[] = [
       ci: { tools: ["etcd", "porcupine"] },
       all: {
         tools: ["etcd34", "etcd35-early", "etcd35", "etcd36", "coredns"],
-        packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl"],
+        packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl", "xfsprogs"],
       },
     },
     { runsWithoutGo: true },
