@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { silentMs } from "../../../src/operator/restore/plan/safety-backup.ts";
 import {
   commandRemedy,
+  consentFor,
   type EtcdCluster,
   remedyText,
   restoreObstacle,
@@ -172,4 +173,65 @@ test("recover says that a pause keeps the incident from opening", async () => {
   await pair.wait(30);
   const offer = { site: pair.site(a), remedy: commandRemedy(a, ["recover"]) };
   await assert.rejects(new User(pair).take(offer), /no open incident.*remove spec.paused/);
+});
+
+/** `a` is harmed while the storage fails, and `b` is promoted by force. Then the storage returns. */
+async function overtaken(replicas: number, befall: (site: PairSite) => void): Promise<Pair> {
+  const pair = new Pair();
+  for (const side of sides) pair.apply(side, { replicas, ...manifest(a) });
+  await pair.wait(10);
+  pair.hasConsent = true;
+  pair.isWriting = false;
+  await pair.wait(10);
+  pair.bucket.isDown = true;
+  befall(pair.site(a));
+  pair.apply(b, manifest(b, { consent: consentFor("force", pair.site(b).cluster) }));
+  await pair.wait(30);
+  pair.bucket.isDown = false;
+  await pair.wait(70);
+  assert.match(JSON.stringify(pair.site(a).cluster.status?.problems), /TurnLost/);
+  return pair;
+}
+
+const holderOf = async ({ bucket }: Pair): Promise<string | undefined> =>
+  (await bucket.turns()).all.at(-1)?.side;
+
+/** The user would rather go on with `a`. */
+async function takeAllAdvice(pair: Pair): Promise<void> {
+  const user = new User(pair);
+  for (let left = 3; left > 0; left--) {
+    const offers = user.offers().filter(({ site }) => site.side === a);
+    const offer = offers.find(({ remedy }) => !/follow-/.test(remedyText(remedy))) ?? offers[0];
+    if (offer !== undefined) await user.take(offer);
+    await pair.wait(70);
+  }
+}
+
+test("a side without volumes is only advised to follow the side that has the turn", async () => {
+  const pair = await overtaken(1, loseAll);
+  await takeAllAdvice(pair);
+  await pair.assertServedBy(b);
+});
+
+test("a side without a quorum takes the turn back only with its recovery, by one consent", async () => {
+  const pair = await overtaken(3, loseQuorum);
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.wait(70);
+  assert.deepEqual([await holderOf(pair), pair.site(b).serves], [b, true]);
+  assert.equal(pair.advised(a, "force"), undefined);
+  assert.ok(recover(pair, pair.site(a)));
+  await pair.wait(70);
+  assert.deepEqual([await holderOf(pair), pair.site(a).serves], [a, true]);
+  pair.consent(a, pair.advised(b, "follow"));
+  await pair.assertServedBy(a);
+});
+
+test("a side that loses its last volume after the consent to go on is advised to follow", async () => {
+  const pair = await overtaken(3, loseQuorum);
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.wait(70);
+  loseAll(pair.site(a));
+  await pair.wait(30);
+  await takeAllAdvice(pair);
+  await pair.assertServedBy(b);
 });

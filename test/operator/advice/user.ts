@@ -127,6 +127,7 @@ export class User {
           scheduleRef: { name: site.schedule.metadata.name },
         });
         assert.equal(rival({ restore, now: site.now }, site.cluster), undefined);
+        assert.ok(!(await site.bucket.hasSuccessor(site.side)), "the advised restore is refused");
         restoreInPlace(site);
         assert.ok(site.request, "the advised restore finds no backup");
         return restore;

@@ -5,6 +5,7 @@ import { claimHandover, pairTakeovers } from "../../../src/backup/archive/index.
 import { historyKey, newSegmentKey } from "../../../src/backup/archive/names.ts";
 import {
   lastClaimant,
+  lastClusterOf,
   type PairTurns,
   type StoredByCluster,
   type StoredSide,
@@ -121,6 +122,17 @@ export class Bucket extends MemoryDestination {
     const found = this.restorable.findLast(({ side }) => side === name);
     if (found === undefined) return { ...done, empty: true };
     return success({ key: found.clusterID, revision: found.revision, sha256 });
+  }
+
+  /** Whether a restore of the name's newest state is refused, because the other side went on from that state. */
+  async hasSuccessor(name: Side): Promise<boolean> {
+    const { clusterID, revision } = this.restorable.findLast(({ side }) => side === name) ?? {};
+    const other = await this.#read(otherThan(name), undefined);
+    if (lastClusterOf(other)?.end?.abandons !== undefined) return false;
+    return this.restorable.some(
+      ({ side, origin }) =>
+        side !== name && origin?.clusterID === clusterID && origin?.revision === revision,
+    );
   }
 
   async #read(name: Side, turns: PairTurns | undefined): Promise<StoredSide> {

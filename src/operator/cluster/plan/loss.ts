@@ -41,6 +41,29 @@ const byExitCode: Readonly<Record<number, readonly [LossCause, string]>> = {
 
 export const exitJoin = 70;
 
+/** Exit codes that mean that the member's data is unusable (src/server/errors.ts). */
+const destroyedCodes: ReadonlyMap<number, string> = new Map([
+  [70, "its volume is empty"],
+  [73, "part of its data is missing"],
+  [75, "its engine and log do not belong together"],
+  [76, "its volume was emptied"],
+  [77, "its data is damaged"],
+  [78, "its volume holds foreign data"],
+]);
+
+/** Why no recovery can use the member's data. */
+export function destructionOf({ volume, pod }: ObservedMember): string | undefined {
+  if (volume === undefined) return "its volume claim is gone";
+  if (volume.lost) return `the disk behind ${volume.name} is gone`;
+  const code = pod?.exit?.code ?? 0;
+  const cause = pod?.exit?.running === false ? destroyedCodes.get(code) : undefined;
+  return cause && `${cause} (exit code ${code})`;
+}
+
+/** A claim without a join order has never had a member on it, like one that a StatefulSet has made again. */
+export const mayHaveData = (m: ObservedMember): boolean =>
+  m.volume?.joinOrder !== undefined && destructionOf(m) === undefined;
+
 /**
  * The limit on kept volumes of lost members. Reaching it suggests that something keeps destroying
  * disks, so the operator stops replacing members.

@@ -19,7 +19,7 @@ import {
 import { forQuota, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, hadQuorum, hasQuorum, isHealthy, msSince, stepPlan } from "../facts.ts";
-import { volumeLoss } from "../loss.ts";
+import { destructionOf, volumeLoss } from "../loss.ts";
 import { fullVolumes } from "../storage.ts";
 import { mayOvertake } from "../turns/claims.ts";
 import { rivalTurn, turnLost } from "../turns/lost.ts";
@@ -33,16 +33,6 @@ export type IncidentMember = Incident["members"][number];
 
 /** The wait before an incident opens. Longer than an election or a restart. */
 const patienceMs = 20_000;
-
-/** Exit codes that mean that the member's data is unusable (src/server/errors.ts). */
-const destroyedCodes: ReadonlyMap<number, string> = new Map([
-  [70, "its volume is empty"],
-  [73, "part of its data is missing"],
-  [75, "its engine and log do not belong together"],
-  [76, "its volume was emptied"],
-  [77, "its data is damaged"],
-  [78, "its volume holds foreign data"],
-]);
 
 /** Opens an incident when no member has answered for a while, and closes it when a quorum does. */
 export function incident(f: Facts): Plan | undefined {
@@ -165,16 +155,11 @@ function describeMember(f: Facts, name: string, before: Incident): IncidentMembe
 
 function stateOf(m: ObservedMember): Pick<IncidentMember, "state" | "message"> {
   const { volume, pod, probe } = m;
-  if (volume === undefined) return { state: "Destroyed", message: "its volume claim is gone" };
-  if (volume.lost) return { state: "Destroyed", message: `the disk behind ${volume.name} is gone` };
-  const code = pod?.exit?.code ?? 0;
-  const destroyed = destroyedCodes.get(code);
-  if (destroyed !== undefined && pod?.exit?.running === false) {
-    return { state: "Destroyed", message: `${destroyed} (exit code ${code})` };
-  }
+  const destruction = destructionOf(m);
+  if (destruction !== undefined) return { state: "Destroyed", message: destruction };
   if (isHealthy(m)) return { state: "Healthy" };
   if (probe !== undefined) return { state: "Answering" };
-  if (volume.deleting) return { state: "Stopped", message: `${volume.name} is being deleted` };
+  if (volume?.deleting) return { state: "Stopped", message: `${volume.name} is being deleted` };
   if (pod === undefined) return { state: "Stopped", message: "no pod runs on its volume" };
   if (pod.unreachable !== undefined) {
     return {

@@ -15,7 +15,7 @@ import {
 } from "../../../types/index.ts";
 import type { Facts } from "../facts.ts";
 import { isVoiding, presentJob } from "../switchover/close.ts";
-import { turnSchedule } from "../turns/claims.ts";
+import { reportedRival, turnSchedule } from "../turns/claims.ts";
 
 const unsaved = "the writes that no backup has";
 
@@ -34,6 +34,7 @@ export function withoutVolumes(f: Facts): Advice {
 export function promoteInstead(f: Facts): Advice[] {
   const { intent, cluster } = f;
   if (intent.kind !== "Pair" || isHandedOver(cluster) || lacksOwnBase(f)) return [];
+  if (reportedRival(f) !== undefined) return [];
   const promote = commandRemedy(intent.otherSide, ["promote"], "the writes that were not archived");
   return [advise`If ${intent.otherSide} is the standby, it can take this side's place: ${promote}`];
 }
@@ -75,6 +76,9 @@ function lacksOwnBase(f: Facts): boolean {
 function comeBack(f: Facts): Advice | Remedy {
   const { schedules = [] } = f.observed;
   const ofPair = turnSchedule(f);
+  // A restore refuses data from which the other side has gone on.
+  if (reportedRival(f) !== undefined)
+    return advise`to follow the side that has the turn, ${f.intent.advice.toFollow}`;
   if (lacksOwnBase(f))
     return advise`to begin again with the newest data of either side, ${beginAgain(f)}`;
   const schedule = ofPair ?? schedules.toSorted((a, b) => newestMs(b) - newestMs(a))[0];

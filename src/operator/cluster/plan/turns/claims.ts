@@ -22,7 +22,7 @@ import {
   selectsMembers,
 } from "../../objects/index.ts";
 import type { ObservedLookUp, ObservedMember } from "../../observe/types.ts";
-import { type Facts, msSince, stepPlan } from "../facts.ts";
+import { type Facts, hasQuorum, msSince, stepPlan } from "../facts.ts";
 import type { PairIntent } from "../intent/types.ts";
 import { isBeforeSwitch, isUnderWay } from "../recovery/phases.ts";
 import { pairRestore } from "../switchover/pair-storage.ts";
@@ -59,6 +59,12 @@ function seenTurn(f: Facts): number | undefined {
   return lastTurn !== undefined && scope !== presentScope(f) ? 0 : lastTurn;
 }
 
+/** The other side's newer turn, as the archiver reports it. */
+export function reportedRival(f: Facts): NewestTurn | undefined {
+  const schedule = turnSchedule(f);
+  return schedule && lostTurn(f.cluster, schedule);
+}
+
 export function newMembers(f: Facts): NewMembers | undefined {
   const { intent: pair, status } = f;
   if (pair.kind !== "Pair") return undefined;
@@ -75,7 +81,9 @@ export function newMembers(f: Facts): NewMembers | undefined {
   if (!isAdopted && seed?.volume?.joinOrder === undefined) return undefined;
   const token = next?.token ?? status.clusterToken ?? "";
   const id = claimId(f.cluster, token);
-  const overtaken = pair.force?.claim === overtakerId(f, id) ? pair.force.turn : undefined;
+  // A side without a quorum has consented for its present members, and their recovery takes the turn.
+  const isConsented = pair.force?.claim === overtakerId(f, id) || mayOvertake(f, reportedRival(f));
+  const overtaken = isConsented ? pair.force?.turn : undefined;
   const continues = isAdopted || seed?.job?.report?.handover !== undefined;
   return {
     pair,
@@ -101,13 +109,13 @@ export function mayOvertake(f: Facts, rival: NewestTurn | undefined): boolean {
   );
 }
 
-/** The claim of members that serve already. */
+/** The claim of members that serve already. Without a quorum, it could leave the pair with no side that serves. */
 function lateClaim(f: Facts): ClaimOrder | undefined {
   const schedule = turnSchedule(f);
   const { intent: pair, cluster } = f;
   const { clusterID, clusterToken: token = "", turn: own, transition } = f.status;
   if (pair.kind !== "Pair" || schedule === undefined || clusterID === undefined) return undefined;
-  if (isClosed(cluster) || newMembers(f) !== undefined) return undefined;
+  if (!hasQuorum(f) || isClosed(cluster) || newMembers(f) !== undefined) return undefined;
   const id = claimId(cluster, token);
   const order = { id, token, revision: f.leader?.probe?.revision, bump: 0, after: undefined };
   // If the spec has named the other side since the consent, that side's turn may be the later one.

@@ -2,30 +2,28 @@
 
 import type { NewestTurn } from "../../../../backup/index.ts";
 import {
+  type Advice,
   advise,
   consentRemedy,
   isClosed,
-  lostTurn,
   otherSideOf,
   type Problem,
 } from "../../../types/index.ts";
 import { claimId } from "../../objects/index.ts";
-import { type Facts, stepPlan } from "../facts.ts";
+import { type Facts, hasQuorum, stepPlan } from "../facts.ts";
+import { mayHaveData } from "../loss.ts";
 import type { Plan } from "../types.ts";
 import {
   mayOvertake,
   newMembers,
   overtakerId,
   refusingTurn,
+  reportedRival,
   startsOver,
-  turnSchedule,
 } from "./claims.ts";
 
 /** As the Job of a claim or the archiver reports it. */
-export function rivalTurn(f: Facts): NewestTurn | undefined {
-  const schedule = turnSchedule(f);
-  return refusingTurn(f) ?? (schedule && lostTurn(f.cluster, schedule));
-}
+export const rivalTurn = (f: Facts): NewestTurn | undefined => refusingTurn(f) ?? reportedRival(f);
 
 export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
   const rival = f.status.demotion || startsOver(f) ? undefined : rivalTurn(f);
@@ -33,21 +31,33 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
   const { cluster } = f;
   const other = otherSideOf(cluster);
   const members = newMembers(f);
-  const id = members?.id ?? claimId(cluster, f.status.clusterToken);
-  const toServe = isClosed(cluster)
-    ? consentRemedy("reopen", cluster)
-    : consentRemedy("force", cluster, `force-${overtakerId(f, id)}-${rival.number}`);
   const cause =
     rival.side === undefined
       ? `the claim of turn ${rival.number} is damaged`
       : `${rival.side === other ? other : "another cluster of this name"} has taken turn ${rival.number}`;
+  const toFollow = advise`To follow ${other}, move the clients there, and ${f.intent.advice.toFollow}`;
+  if (members === undefined && !f.members.some(mayHaveData)) {
+    const advice = advise`follow the other side: ${cause}, and this side has no volume left to go on with. ${toFollow}`;
+    return { reason: "TurnLost", ...advice };
+  }
   const state = isClosed(cluster)
     ? "is closed"
     : members
       ? "does not let its new members serve"
       : "must not serve";
-  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. To follow ${other}, move the clients there, and ${f.intent.advice.toFollow}. To go on here, make sure that no client uses ${other}, and ${toServe}`;
+  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. ${toFollow}. To go on here, make sure that no client uses ${other}, and ${toGoOn(f, rival)}`;
   return { reason: "TurnLost", ...advice };
+}
+
+function toGoOn(f: Facts, rival: NewestTurn): Advice {
+  const { cluster } = f;
+  if (isClosed(cluster)) return advise`${consentRemedy("reopen", cluster)}`;
+  const members = newMembers(f);
+  const id = members?.id ?? claimId(cluster, f.status.clusterToken);
+  const force = consentRemedy("force", cluster, `force-${overtakerId(f, id)}-${rival.number}`);
+  if (members !== undefined || hasQuorum(f)) return advise`${force}`;
+  const mend = "bring the quorum back or recover it. Only then does this side take the turn";
+  return mayOvertake(f, rival) ? advise`${mend}` : advise`${force}. Then ${mend}`;
 }
 
 /**
@@ -57,8 +67,7 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
  * manifest. The spec and the claims then name the other side, but its log no longer grows.
  */
 export function fence(f: Facts): Plan | undefined {
-  const schedule = turnSchedule(f);
-  const rival = schedule && lostTurn(f.cluster, schedule);
+  const rival = reportedRival(f);
   if (f.intent.kind !== "Pair" || !f.intent.defers || f.status.turn === undefined) return undefined;
   if (!rival?.claimed || !rival.storing || mayOvertake(f, rival)) return undefined;
   return closeFor(f, rival);
