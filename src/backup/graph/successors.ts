@@ -58,7 +58,8 @@ export function childrenOf(graph: Graph, newest: StoredState, takeover?: Handove
       lastBackup: backups.find((it) => sequenceOf(it) >= sequenceOf(last.start)),
       isSuccessor:
         nameOf(relative) === takeover?.standby ||
-        starts.some((edge) => !hasGoneOnBeside(graph, newest, edge, hasOutlived)),
+        (!relative.isGivenUp &&
+          starts.some((edge) => !hasGoneOnBeside(graph, newest, edge, hasOutlived))),
       hasOutlived,
     };
   });

@@ -16,6 +16,8 @@ export interface Folder {
   readonly contents: ArchiveContents;
   /** The handovers that standbys have taken from this name. Only some questions need them. */
   readonly takeovers?: readonly HandoverNote[];
+  /** The name is a side of a pair, and the user has given up the writes of its last cluster. */
+  readonly isGivenUp?: boolean;
 }
 
 /** A node: the backups and histories of one cluster under one name, with no restore or fork between them. */

@@ -5,12 +5,20 @@ import {
   type ArchivePlace,
   type HistoryRecord,
   historyIds,
+  lastTakeovers,
   readArchive,
   readHistoryRecord,
 } from "../archive/index.ts";
 import { readRecord } from "../catalog/records.ts";
 import { isOf, isRefusedListing } from "../errors.ts";
-import { type Folder, type PlannedState, relativeTest } from "../graph/index.ts";
+import {
+  type Folder,
+  graphOf,
+  lastClusterOf,
+  type PlannedState,
+  relativeTest,
+  sideOf,
+} from "../graph/index.ts";
 import { isClusterPrefix, parseRecordKey } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
 
@@ -39,11 +47,20 @@ export async function findRelatives(
   };
   const examine = async (name: string): Promise<Folder[]> => {
     if (!(await samplesOf(destination, name)).some((it) => isLinked(name, it))) return [];
-    return [{ prefix: name, contents: await readArchive({ destination, prefix: name }) }];
+    const folder = { prefix: name, contents: await readArchive({ destination, prefix: name }) };
+    return [(await isGivenUp(destination, folder)) ? { ...folder, isGivenUp: true } : folder];
   };
   const others = (await namesIn(destination, orWarn)).filter((it) => it !== prefix);
   const found = await inGroups(others, (name) => examine(name).catch(orWarn));
   return { found, ...(warning && { warning }) };
+}
+
+/** Only an archived cluster can be a side of a pair, so others cost no request. */
+async function isGivenUp(destination: Destination, folder: Folder): Promise<boolean> {
+  if (folder.contents.histories.length === 0) return false;
+  const takeovers = await lastTakeovers({ destination, prefix: folder.prefix });
+  if (takeovers.every(({ abandons }) => abandons === undefined)) return false;
+  return lastClusterOf(sideOf(graphOf({ ...folder, takeovers })))?.end?.abandons !== undefined;
 }
 
 /** The prefixes of all clusters in the storage. `refused` handles a listing that fails. */

@@ -62,6 +62,16 @@ export function courseOf(
   return { next: isSilent ? head : undefined, rivals, strangers };
 }
 
+/** The histories from before the turn that begins at this revision, once one of that turn is stored. */
+export function beforeTurn(histories: readonly ArchivedHistory[], revision: number): string[] {
+  const earlier = histories.filter(
+    (it) =>
+      endOf(it).revision < revision &&
+      it.bases.every(({ manifest }) => manifest.revision < revision),
+  );
+  return earlier.length < histories.length ? earlier.map(({ id }) => id) : [];
+}
+
 const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   (endOf(a).last - endOf(b).last || endOf(a).endMs - endOf(b).endMs) > 0;
 

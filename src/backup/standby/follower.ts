@@ -11,15 +11,17 @@ import {
 import { sequenceOf } from "../catalog/manifests.ts";
 import { resolvePoint } from "../choice/targets.ts";
 import { BackupError, isOf, WrongContent } from "../errors.ts";
-import { withFamily } from "../graph/index.ts";
+import { nameOf, withFamily } from "../graph/index.ts";
 import type { Job } from "../job.ts";
+import type { StandbyOptions } from "../options.ts";
 import {
   asArchiveError,
   compareWith,
   isBaseUnusable,
   isLogBroken,
 } from "../restore/replay/open.ts";
-import { type Course, courseOf, type FollowedLog, noticeOf } from "./course.ts";
+import { readTurns } from "../turns/read.ts";
+import { beforeTurn, type Course, courseOf, type FollowedLog, noticeOf } from "./course.ts";
 import type { PromotionFile } from "./promotion.ts";
 import type { HeldState, Replica } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
@@ -54,12 +56,24 @@ export class Follower {
   /** It outlasts a state that was dropped, so that the next one is of the same source. */
   #followed: FollowedLog | undefined;
 
-  constructor(job: Job, view: ArchiveView, replica: Replica, file: PromotionFile, told?: string) {
+  /** Its own name, if it is one side of a pair. */
+  readonly #side: string | undefined;
+  /** The first revision of the source's turn, if that was the pair's newest at the last look. */
+  #turnRevision = 0;
+
+  constructor(
+    job: Job,
+    view: ArchiveView,
+    replica: Replica,
+    file: PromotionFile,
+    o: Pick<StandbyOptions, "history" | "side">,
+  ) {
     this.#job = job;
     this.#view = view;
     this.#replica = replica;
     this.#file = file;
-    this.#told = told;
+    this.#told = o.history;
+    this.#side = o.side;
   }
 
   /**
@@ -104,15 +118,30 @@ export class Follower {
       return undefined;
     }
     if (followed === undefined) return view.newest();
+    await this.#readTurn(followed);
     // A move gives up data, so it must not rest on an old listing.
     if (this.#setCourse(lookedAt).next !== undefined) await view.refresh("must");
     const { next } = this.#setCourse(lookedAt);
     return next ?? (held ? undefined : view.histories.find(({ id }) => id === followed.history));
   }
 
+  /** It reads only while a move waits for a promise to run out, which can take five minutes. */
+  async #readTurn(followed: FollowedLog): Promise<void> {
+    const [{ store, histories }, side] = [this.#view, this.#side];
+    this.#turnRevision = 0;
+    if (side === undefined || courseOf(histories, followed, () => true).next === undefined) return;
+    const otherSide = nameOf(store);
+    const newest = (await readTurns({ destination: store.destination, side, otherSide })).all.at(
+      -1,
+    );
+    if (newest?.side === otherSide) this.#turnRevision = newest.claim?.revision ?? 0;
+  }
+
   #setCourse(lookedAt: number): Course {
     const followed = this.#followed as FollowedLog;
-    const isOverdue = (history: string): boolean => lookedAt > this.#view.dueAt(history);
+    const ended = beforeTurn(this.#view.histories, this.#turnRevision);
+    const isOverdue = (history: string): boolean =>
+      ended.includes(history) || lookedAt > this.#view.dueAt(history);
     const course = courseOf(this.#view.histories, followed, isOverdue);
     // Whoever names the history has decided between it and its rivals.
     const isChosen = this.#told === followed.history;

@@ -127,7 +127,7 @@ class StandbyRun {
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#missedWrites = new MissedWrites(this.#view);
-    this.#follower = new Follower(job, this.#view, replica, file, o.history);
+    this.#follower = new Follower(job, this.#view, replica, file, o);
     this.#takeover = new Takeover(this.#view, replica, fitness, o, job.nowMs);
   }
 

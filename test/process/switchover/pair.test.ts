@@ -7,7 +7,9 @@ import { test } from "node:test";
 import { lacksHistory, type Member, releasedEntry } from "../../../rigs/members/member.ts";
 import { releaseBeforeClaims, releaseBeforePairs } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
-import { claimHandover } from "../../../src/backup/archive/index.ts";
+import { encodeJson } from "../../../src/backup/archive/history-record.ts";
+import { claimHandover, readArchive } from "../../../src/backup/archive/index.ts";
+import { historyKey } from "../../../src/backup/archive/names.ts";
 import { type JobReport, neededRelease, pairVariables } from "../../../src/backup/index.ts";
 import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
@@ -208,6 +210,14 @@ class Pair extends AsyncDisposableStack {
   }
 }
 
+/** A standby then gives the first side's log five minutes to grow, as it does after a long idle time. */
+async function lengthenPromise({ cluster }: Pair): Promise<void> {
+  for (const { id, record } of (await readArchive(cluster.store)).histories) {
+    const path = join(cluster.directory, historyKey(`${here}/`, id));
+    writeFileSync(path, encodeJson({ ...record, intervalMs: 300_000 }));
+  }
+}
+
 const waiting = /waiting for the other side/;
 
 test("a pair goes there and back, and lost sides come back with the newest data", async () => {
@@ -295,6 +305,40 @@ test("a promotion keeps the source from coming back, and diverged sides wait for
   await lose(await pair.switchOver(promoted, "back"));
   assert.equal(await keysOf(await pair.recreate(here)), "k1,k2");
 });
+
+for (const isDrill of [false, true]) {
+  const source = isDrill ? "has gone on beside it" : "was lost";
+  test(`a side that has given up its writes follows the newest turn of a source that ${source}`, async () => {
+    await using pair = new Pair(await startCluster(1));
+    const { first } = pair;
+    await pair.claim(here, "first", "--revision=1");
+    await pair.store(first, "k1");
+    if (!isDrill) await lose(first);
+    const promoted = await pair.promoted(await pair.follow(there, "Force"));
+    // A promotion without the storage leaves no outcome.
+    rmSync(pair.path(here, "promoted-1.outcome.json"));
+    await pair.store(promoted, "k-abandoned");
+    await lose(promoted);
+    assert.equal((await pair.claim(here, "back", "--after=2")).claimed?.number, 3);
+    if (isDrill) {
+      await pair.store(first, "k2");
+      await lose(first);
+    }
+    await lengthenPromise(pair);
+    assert.equal(await pair.verdict(there, "--keep=other"), "follows");
+    const { standby } = await pair.follow(there, "");
+    const { problem } = await standby.says("its state", (it) => it.state === "Following");
+    assert.equal(problem, undefined);
+    const { manifest, message } = await reportOf(pair.job("newest", `--cluster=${here}`));
+    assert.ok(manifest, message);
+
+    const restored = await pair.recreate(here);
+    const revision = Number((await restored.client.kv.get("k1")).header?.revision);
+    await pair.claim(here, "restored", `--revision=${revision}`);
+    await pair.store(restored, "k3");
+    await standby.says("the new log", (it) => it.revision === revision + 1 && !it.problem);
+  });
+}
 
 test("a pair goes on from an older release's handover, and that release reads its turns", {
   skip: lacksHistory(),
