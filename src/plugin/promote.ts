@@ -63,6 +63,9 @@ async function promoteStandby(
     "promotion requested",
     waits &&
       "The source counts as alive. The promotion waits until it has stopped archiving; --force does not wait",
+    force &&
+      cluster.spec.pair &&
+      `If ${otherSideOf(cluster)} runs, it takes writes until its own spec.pair.primary names this side`,
     cluster.spec.pair &&
       `Set spec.pair.primary to ${sideOf(cluster)} in Git, for both sides. Otherwise this cluster hands back once ${otherSideOf(cluster)} is its standby`,
   ];

@@ -106,3 +106,8 @@ test("a pair's side gets a consent and becomes the primary", async () => {
     if (consent) assert.match(text, /spec.pair.primary to dr\/a in Git/);
   }
 });
+
+test("--force in a pair says how long the old side takes writes", async () => {
+  const { text } = await promote("--force", { ...standbyWith(held), spec: { pair } });
+  assert.match(text, /shop\/a runs, it takes writes until its own spec.pair.primary/);
+});

@@ -8,6 +8,7 @@ import {
   isClosed,
   otherSideOf,
   type Problem,
+  sideOf,
 } from "../../../types/index.ts";
 import { claimId } from "../../objects/index.ts";
 import { type Facts, hasQuorum, stepPlan } from "../facts.ts";
@@ -44,8 +45,8 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
     ? "is closed"
     : members
       ? "does not let its new members serve"
-      : "must not serve";
-  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. ${toFollow}. To go on here, make sure that no client uses ${other}, and ${toGoOn(f, rival)}`;
+      : `must not serve${hasQuorum(f) ? ", but still takes writes" : ""}`;
+  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. ${toFollow}. To go on here, make sure that no client uses ${other}, and ${toGoOn(f, rival)}. Set spec.pair.primary on BOTH sides to the one that goes on, ${sideOf(cluster)} or ${other}: only that closes the other`;
   return { reason: "TurnLost", ...advice };
 }
 
