@@ -211,6 +211,7 @@ test("a side without volumes is only advised to follow the side that has the tur
   const pair = await overtaken(1, loseAll);
   await takeAllAdvice(pair);
   await pair.assertServedBy(b);
+  assert.match(pair.site(a).cluster.status?.abandoned?.message ?? "", /^No volume with data/);
 });
 
 test("a side without a quorum takes the turn back only with its recovery, by one consent", async () => {

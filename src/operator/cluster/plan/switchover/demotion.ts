@@ -29,6 +29,7 @@ import {
   waitPlan,
   withProgress,
 } from "../facts.ts";
+import { mayHaveData } from "../loss.ts";
 import { latchSource } from "../recovery/bootstrap-restore.ts";
 import { isBeforeSwitch, latchPhase } from "../recovery/phases.ts";
 import { turnSchedule } from "../turns/claims.ts";
@@ -232,8 +233,10 @@ function abandoned(f: Facts, d: Demotion): AbandonedWrites | undefined {
     backup === undefined
       ? `${volumes}, and no backup was taken`
       : `EtcdBackup ${backup} and ${volumes}`;
-  const message =
-    toRevision === undefined
+  const isKept = backup !== undefined || recovered !== "" || f.members.some(mayHaveData);
+  const message = !isKept
+    ? `No volume with data was left, and no backup was taken. Any writes from revision ${fromRevision} on are lost, unless the archive has them`
+    : toRevision === undefined
       ? `The members could not be closed, so the last revision is unknown. Any writes from revision ${fromRevision} on are in ${where}${backup === undefined ? "" : ". The backup may lack the last ones"}`
       : `The writes of revisions ${fromRevision} to ${toRevision} are in ${where}`;
   return {
