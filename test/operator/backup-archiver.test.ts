@@ -470,3 +470,8 @@ test("a base that keeps killing the archiver stays a problem across the restarts
   assert.match(problemAfter(10, report()), /lack of memory/);
   assert.equal(problemAfter(26, report()), "");
 });
+
+test("what the archive holds is a sentence of its own after an archiver's problem", () => {
+  const { status } = planSchedule(reporting(report({ state: "Failing", problem: "No bucket." })));
+  assert.match(JSON.stringify(status?.conditions), /\. The archive holds/);
+});

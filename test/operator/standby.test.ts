@@ -234,6 +234,14 @@ test("no member starts because standby is lost, or because promote comes back fr
   assert.equal(conditionOf(dropped.cluster, "Degraded")?.reason, "DefinitionOutdated");
 });
 
+test("a promotion that a failure holds back names the command that forces it", () => {
+  const world = new StandbyWorld();
+  world.ask(promoted("IfSourceStopped"));
+  world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
+  run(world);
+  assert.match(world.says("Degraded"), /kubectl quoin -n ns promote a --force$/);
+});
+
 test("a standby that fails, falls silent or has no pod is not Ready, and keeps its last position", () => {
   const world = new StandbyWorld();
   world.reportedAt = world.now;

@@ -284,6 +284,7 @@ test("Force promotes a restarted standby whose storage never answers", async () 
     { AWS_ACCESS_KEY_ID: "fake", AWS_SECRET_ACCESS_KEY: "fake", AWS_EC2_METADATA_DISABLED: "true" },
     ...["standby", "--cluster=ns/c", `--promote-file=${join(cluster.folder, "promote")}`],
     ...[
+      "--other-side=dr/c",
       "--s3-bucket=silent",
       `--s3-endpoint=http://127.0.0.1:${(silent.address() as AddressInfo).port}`,
       "--s3-force-path-style",
@@ -292,5 +293,6 @@ test("Force promotes a restarted standby whose storage never answers", async () 
     ...seed.flags.filter((flag) => !flag.startsWith("--directory=")),
   ).ended;
   assert.match(report?.message ?? log, /was forced.*did not answer/);
+  assert.equal(report?.message.match(/did not answer/g)?.length, 1, report?.message);
   await seed.assertHas(wanted);
 });

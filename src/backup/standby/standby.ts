@@ -322,10 +322,13 @@ class StandbyRun {
       return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: won };
     const forestalled = this.#file.asked === "Force" ? await this.#takeover.forestall(held) : "";
     const relatives = this.#relatives ?? (await this.#findRelatives());
+    // A storage that has failed in the round fails again, and `notes` have that cause.
+    const once = (text: string): string =>
+      this.#problem === undefined ? text : text.replace(` ${this.#problem}`, "");
     const all = [
       ...notes,
-      forestalled,
-      await this.#takeover.recordPromotion(held),
+      once(forestalled),
+      once(await this.#takeover.recordPromotion(held)),
       note.isUnproven ? unprovenBase : "",
       ...this.#successors(held, relatives),
       relatives.warning ?? "",

@@ -29,7 +29,9 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   if (cluster.status?.standby !== undefined) return [];
   const agrees = cluster.spec.pair ? " names itself as the primary and" : "";
   if (phase === "Preparing") return [`close once ${standby}${agrees} is ready to take over`];
-  if (phase === "Closed") return [`stay closed until ${standby} takes over`];
+  // A side that has lost its turn is closed for no standby.
+  if (phase === "Closed" && cluster.status?.handover?.standby !== undefined)
+    return [`stay closed until ${standby} takes over`];
   if (phase === "Reopening") return ["void the handover, and serve again"];
   const other = otherSideOf(cluster);
   if (phase === "HandedOver") {

@@ -177,7 +177,7 @@ test("a side that has lost its turn closes only for its own spec, and reopens by
   const pair = await started();
   await promote(pair);
   assert.deepEqual([serving(pair), severityOf(pair, a, "TurnLost")], [sides, "Critical"]);
-  assert.match(pair.site(a).says("Degraded"), /still takes writes.*primary on BOTH sides/);
+  assert.match(pair.site(a).says("Degraded"), /still takes writes.*primary to ns\/a on BOTH sides/);
   for (const primary of [b, a]) {
     pair.apply(a, manifest(primary));
     await pair.settle();

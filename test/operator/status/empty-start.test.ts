@@ -122,6 +122,7 @@ test("the plan carries the restore as a remedy, but offers none that a pause wou
 test("only the printed annotation accepts the start", () => {
   const { world } = corrected();
   run(world);
+  assert.match(problemOf(world)?.message ?? "", /then needs a prefix of its own/);
   const [, printed] = /accept-empty-start=(\S+)/.exec(problemOf(world)?.message ?? "") ?? [];
   for (const [value = "", expected] of [
     ["true", "Critical False"],

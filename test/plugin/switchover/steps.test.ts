@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { handoverWork } from "../../../src/plugin/status/handover.ts";
 import { Sites, type TestSite } from "./sites.ts";
 
 const forth = "switchover orders --to=dr/orders";
@@ -110,6 +111,9 @@ test("status and plan show a closed cluster and a standby that waits", async () 
   const shown = async (line: string): Promise<string> => (await sites.quoin(line)).text;
   assert.match(await shown("status orders"), /HANDOVER \S+ to dr\/orders: Closed.*41.*--reopen/s);
   assert.match(await shown("plan orders"), /stay closed until dr\/orders takes over/);
+  const { cluster } = sites.shop;
+  const { standby: _, ...handover } = cluster.status?.handover ?? assert.fail();
+  assert.deepEqual(handoverWork({ ...cluster, status: { ...cluster.status, handover } }), []);
   assert.match(await shown("-n dr status orders"), /AwaitingHandover.*Takes over .* it is ready/s);
   assert.match(await shown("-n dr plan orders"), /after handover \S+, start 1 member/);
 });

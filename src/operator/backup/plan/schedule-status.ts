@@ -207,7 +207,7 @@ function readiness(
     const cause = problem ? `. ${problem.message}` : "";
     return no("RPOExceeded", `${risk}: ${end}${cause}${notes}`);
   }
-  if (problem !== undefined) return no(problem.reason, `${problem.message}. ${has}`);
+  if (problem !== undefined) return no(problem.reason, `${problem.message}. ${asSentence(has)}`);
   if (rpoSeconds === undefined && s.failures.length > 0)
     return no("LastBackupFailed", `${has}${notes}`);
   if (rpoSeconds === undefined && suspend === true) return no("Suspended", `${has}${notes}`);
@@ -225,7 +225,11 @@ function withArchive(o: ObservedSchedule, ready: Readiness, parts: readonly Part
   // Unknown with a lag means that the archive is behind. Without one, it has not begun.
   const isFirstStart = status === "Unknown" && archiveStatus(o)?.lagSeconds === undefined;
   const isTrue = isFirstStart || reason === "Suspended" || reason === "HandedOver";
-  return { isTrue, reason, message: `${archiving.message.replace(/\.$/, "")}. ${ready.message}` };
+  return {
+    isTrue,
+    reason,
+    message: `${archiving.message.replace(/\.$/, "")}. ${asSentence(ready.message)}`,
+  };
 }
 
 /** Only a note, because `kubectl edit` may have removed the field, and a backup without it beats none. */
@@ -237,6 +241,9 @@ function lostText({ schedule }: ObservedSchedule): string {
 
 /** Names no time, so that the condition does not change with every segment. */
 const archiveText = "the archive holds every write acknowledged before status.archive.completeTime";
+
+/** The other texts begin with a backup's name, which keeps its case. */
+const asSentence = (text: string): string => text.replace(/^the /, "The ");
 
 function holdsText(newest: EtcdBackup, whole: EtcdBackup | undefined): string {
   const all = (b: EtcdBackup) =>

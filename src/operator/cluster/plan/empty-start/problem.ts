@@ -42,7 +42,7 @@ export function earlierDataProblem(f: Facts): FoundProblem | undefined {
   return {
     reason: "EarlierDataFound",
     severity: f.status.emptyStart?.time === undefined ? "Warning" : "Critical",
-    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. Only if you need none of it, run ${accept}. To bring it back, ${first ? advise`first ${first}` : restore}`,
+    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. Only if you need none of it, run ${accept}. The schedule then needs a prefix of its own. To bring it back, ${first ? advise`first ${first}` : restore}`,
   };
 }
 

@@ -106,7 +106,14 @@ export function standbyWait(f: Facts, job: string): Plan | undefined {
   const advice = f.observed.standby?.cannotTakeOver
     ? advise`set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
     : advise`${status.problem.replace(/\.$/, "")}${inPair}. ${repairRemedy("MendJob", `See the logs of Job ${job}`)}`;
-  return { ...wait, problem: { reason: "StandbyFailing", ...advice } };
+  const isHeld = status.state === "Failing" && f.intent.promote === "IfSourceStopped";
+  const force = commandRemedy(
+    sideOf(f.cluster),
+    ["promote", "--force"],
+    "the writes that the standby lacks",
+  );
+  const whole = isHeld ? advise`${advice}. To promote now, ${force}` : advice;
+  return { ...wait, problem: { reason: "StandbyFailing", ...whole } };
 }
 
 /** Only loading and promoting are work that can stand still, so only their messages have figures. */

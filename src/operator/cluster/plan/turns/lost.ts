@@ -46,7 +46,7 @@ export function turnLost(f: Facts): Problem<"TurnLost"> | undefined {
     : members
       ? "does not let its new members serve"
       : `must not serve${hasQuorum(f) ? ", but still takes writes" : ""}`;
-  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. ${toFollow}. To go on here, make sure that no client uses ${other}, and ${toGoOn(f, rival)}. Set spec.pair.primary on BOTH sides to the one that goes on, ${sideOf(cluster)} or ${other}: only that closes the other`;
+  const advice = advise`choose the side that goes on: ${cause}, so this side ${state}. ${toFollow}. To go on here, make sure that no client uses ${other}, and ${toGoOn(f, rival)}. Also set spec.pair.primary to ${sideOf(cluster)} on BOTH sides, or ${other} goes on taking writes`;
   return { reason: "TurnLost", ...advice };
 }
 
