@@ -1,7 +1,7 @@
 // The two sides of a pair, with real members, archivers and standbys, and the flags that the operator gives.
 
 import assert from "node:assert/strict";
-import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { lacksHistory, type Member, releasedEntry } from "../../../rigs/members/member.ts";
@@ -212,8 +212,9 @@ class Pair extends AsyncDisposableStack {
 
 /** A standby then gives the first side's log five minutes to grow, as it does after a long idle time. */
 async function lengthenPromise({ cluster }: Pair): Promise<void> {
-  for (const { id, record } of (await readArchive(cluster.store)).histories) {
+  for (const { id } of (await readArchive(cluster.store)).histories) {
     const path = join(cluster.directory, historyKey(`${here}/`, id));
+    const record: object = JSON.parse(readFileSync(path, "utf8"));
     writeFileSync(path, encodeJson({ ...record, intervalMs: 300_000 }));
   }
 }
