@@ -127,7 +127,7 @@ class StandbyRun {
     this.#file = file;
     this.#view = new ArchiveView(storeOf(o.source, job), o.source);
     this.#missedWrites = new MissedWrites(this.#view);
-    this.#follower = new Follower(job, this.#view, replica, file, o.history);
+    this.#follower = new Follower(job, this.#view, replica, file, o);
     this.#takeover = new Takeover(this.#view, replica, fitness, o, job.nowMs);
   }
 
@@ -322,10 +322,13 @@ class StandbyRun {
       return { ...data, notes: note.isUnproven ? [unprovenBase] : [], promotion: won };
     const forestalled = this.#file.asked === "Force" ? await this.#takeover.forestall(held) : "";
     const relatives = this.#relatives ?? (await this.#findRelatives());
+    // A storage that has failed in the round fails again, and `notes` have that cause.
+    const once = (text: string): string =>
+      this.#problem === undefined ? text : text.replace(` ${this.#problem}`, "");
     const all = [
       ...notes,
-      forestalled,
-      await this.#takeover.recordPromotion(held),
+      once(forestalled),
+      once(await this.#takeover.recordPromotion(held)),
       note.isUnproven ? unprovenBase : "",
       ...this.#successors(held, relatives),
       relatives.warning ?? "",
