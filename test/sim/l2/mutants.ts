@@ -87,7 +87,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "append-overtakes-install",
-    seed: "bare/behind/mutant/136",
+    seed: "bare/behind/dup/mutant/372",
     // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
     breaks: "entries reach the log in their order, also behind an install",
     file: "server/raft/raft-loop.ts",
@@ -219,7 +219,7 @@ export async function mutatedServer(
   const isOfPeer = mutant.file.startsWith("peer/");
   const isOfApi = mutant.file.startsWith("api/");
   const edges = [
-    ...(isOfPeer || isOfApi ? ["dns", "tls", "peer"] : []),
+    ...(isOfPeer || isOfApi ? ["dns", "trust", "tls", "peer"] : []),
     ...(isOfApi ? ["rpc", "api"] : []),
   ];
   const copy = mutatedCopy(mutant, [...folders, ...edges]);
