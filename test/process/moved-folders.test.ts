@@ -115,7 +115,8 @@ test("a moved member installs a snapshot into its own folder", async (t) => {
     "-printf",
     "%l\n",
   ]);
-  assert.doesNotMatch(String(fds), /snap.*\(deleted\)/);
+  // The reserve never had a name, and shows as #INODE.
+  assert.doesNotMatch(String(fds), /snap[^#\n]*\(deleted\)/);
   await behind.stop("SIGKILL");
   assert.ok(!fs.existsSync(behind.dataDir));
   await started(behind, `--data-dir=${folder}/aside`);
