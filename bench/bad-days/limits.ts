@@ -141,6 +141,8 @@ export async function restartInMemory(
   // A killed process may not have been reaped yet.
   const hasSurvived = member.running && memoryGroup!.kills() === 0;
   if (hasSurvived) {
+    // A watch resumes after its last event. Without one since the last compaction, it would be refused.
+    await delay(2000);
     await member.stop("SIGTERM", gracePeriodMs);
     await startAgain(host);
   }
