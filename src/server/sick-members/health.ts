@@ -146,7 +146,9 @@ export class Health {
       if (type !== MessageType.MsgApp) continue;
       if (commit > this.#announced) this.#announced = commit;
       this.#isProbed = index !== this.#appendedTo;
-      this.#appendedTo = index + entries.length;
+      // A repeated probe has no entries, and the next repeat must not seem to continue it.
+      const isRepeat = entries.length === 0 && index < this.#appendedTo;
+      if (!isRepeat) this.#appendedTo = index + entries.length;
     }
   }
 
