@@ -39,9 +39,9 @@ interface SocketHandle {
  * when a whole write has ended. Smaller writes would show progress too, but TLS takes a turn for each.
  */
 function bytesTaken(socket: Socket): number {
-  const handle = (socket as Socket & { _handle: SocketHandle | null })._handle;
+  const handle = (socket as Socket & { _handle?: SocketHandle | null })._handle;
   const lowest = handle?._parent ?? handle;
-  return lowest === null ? 0 : lowest.bytesWritten - lowest.writeQueueSize;
+  return lowest ? lowest.bytesWritten - lowest.writeQueueSize : 0;
 }
 
 /**
