@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { isDiskFull } from "../lib/caught.ts";
 import type { Disk, File, SpaceReserve } from "../ports/index.ts";
 
 /** Linux takes at most 1024 parts in one pwritev (IOV_MAX). */
@@ -61,8 +62,7 @@ async function repeatWithSpace<T>(
   error: unknown,
   change: () => Promise<T>,
 ): Promise<T> {
-  const isFull = codeOf(error) === "ENOSPC" || codeOf(error) === "EDQUOT";
-  if (!isFull || reserve === undefined) throw error;
+  if (!isDiskFull(error) || reserve === undefined) throw error;
   // Another call may just have released the last part, so there is one more attempt in any case.
   if (!(await reserve.release(1).catch(() => false))) return await change();
   return await change().catch((next: unknown) => repeatWithSpace(reserve, next, change));

@@ -9,3 +9,7 @@ export const messageOf = (caught: unknown): string =>
 /** The stack, which begins with the message. A value without a stack gives its message. */
 export const stackOf = (caught: unknown): string =>
   (caught instanceof Error ? caught.stack : undefined) ?? messageOf(caught);
+
+/** Whether a system call has found the disk full, or the quota of its user. */
+export const isDiskFull = (error: unknown): boolean =>
+  ["ENOSPC", "EDQUOT"].includes(String((error as { code?: unknown }).code));

@@ -1,11 +1,12 @@
 // Detects whether an error was caused by a full disk.
 
+import { isDiskFull } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { SnapshotError } from "./types.ts";
 
 /** The engine's errors have no code for a full disk, so this tries to write a file in `dir`. */
 export async function isOutOfSpace(error: unknown, disk: Disk, dir: string): Promise<boolean> {
-  if (saysFull(error)) return true;
+  if (isDiskFull(error)) return true;
   if (error instanceof SnapshotError || !(await disk.exists(dir))) return false;
   try {
     const file = await disk.open(`${dir}/space`, { create: true });
@@ -19,11 +20,7 @@ export async function isOutOfSpace(error: unknown, disk: Disk, dir: string): Pro
       await file.close();
     }
   } catch (found) {
-    return saysFull(found);
+    return isDiskFull(found);
   }
   return false;
 }
-
-/** The disk is full, or the quota of its user is. */
-const saysFull = (error: unknown): boolean =>
-  ["ENOSPC", "EDQUOT"].includes(String((error as { code?: unknown }).code));
