@@ -1,38 +1,63 @@
 // Decides whether a measured quantity has stopped growing.
 
-/** For each unit: into how many parts the run is cut, and by how much the last may exceed the one before. */
-const rules = {
-  // RocksDB's block cache of 32 MiB takes an hour to fill under the long run's load.
-  MiB: { parts: 5, factor: 1.1, plus: 4 },
-  // A member makes a histogram when it first serves that kind of request, and clients rarely change members.
-  series: { parts: 5, factor: 1.02, plus: 0 },
-  KiB: { parts: 3, factor: 1, plus: 0.25 },
-  descriptors: { parts: 3, factor: 1, plus: 4 },
-  threads: { parts: 3, factor: 1, plus: 1 },
-  objects: { parts: 3, factor: 1.1, plus: 2 },
+/**
+ * By how much each quantity may rise from one fifth of the run to the next.
+ *
+ * The margins follow from the design, and not from a run's samples. In a fifth of 20 minutes, the load
+ * writes about 80 MiB, and there are 20 backups, 7 changes of leader, 4 renewals and 2 backups by hand.
+ */
+const margins = {
+  // V8 compiles functions and enlarges its heap for as long as it meets new work.
+  "memory, MiB": 8,
+  // The block cache of 32 MiB also fills during the first hour.
+  "memory with RocksDB, MiB": 16,
+  // These three free up to 64 MiB at once, so their lowest values cannot rise twice by half of that.
+  "WAL, MiB": 32,
+  "RocksDB's files, MiB": 32,
+  "bucket, MiB": 32,
+  "other files, MiB": 1,
+  // A merge can be 90 s late in the samples, which is 45 segments.
+  segments: 25,
+  // Retention keeps a base more or less, depending on where the window begins.
+  "objects in the bucket": 8,
+  // These two notice one more item for each change of leader.
+  "metric series": 5,
+  "largest with status, KiB": 0.125,
+  // This notices one more for each renewal.
+  descriptors: 3,
+  // This notices one more for each backup by hand.
+  objects: 1,
+  threads: 0,
 };
 
-export type Quantity = `${string} ${keyof typeof rules}`;
-export type Sample = Record<Quantity, number>;
+export type Quantity = keyof typeof margins;
+export type Sample = Record<`${string}: ${Quantity}`, number>;
 
 export interface Level {
   readonly name: string;
-  /** The lowest value in each part of the run. */
+  /** The lowest value in each fifth of the run. */
   readonly lows: readonly number[];
   readonly peak: number;
   readonly grows: boolean;
 }
 
-/** Most quantities rise and fall with collections, merges and retention, so only their lowest values show a leak. */
+/**
+ * Most quantities rise and fall with collections, merges and retention, so only their lowest values
+ * show a leak. Those can also take a single step at any time, as when V8 doubles its young generation,
+ * or a client moves to another member. A leak goes on, so it must show in both of the last two fifths.
+ *
+ * For example, with a margin of 8, the lows 90, 95, 95, 127, 128 pass, and 90, 95, 95, 104, 113 do not.
+ */
 export function levelsOf(samples: readonly Sample[]): Level[] {
-  const names = [...new Set(samples.flatMap(Object.keys))].sort() as Quantity[];
+  const names = [...new Set(samples.flatMap(Object.keys))].sort() as (keyof Sample)[];
   return names.map((name) => {
     const values = samples.map((it) => it[name] ?? 0);
-    const { parts, factor, plus } = rules[name.split(" ").at(-1) as keyof typeof rules];
-    const length = values.length / parts;
+    const margin = margins[name.split(": ").at(-1) as Quantity];
+    const length = values.length / 5;
     const low = (i: number): number => Math.min(...values.slice(i * length, (i + 1) * length));
-    const grows = !(low(parts - 1) <= low(parts - 2) * factor + plus);
-    const lows = Array.from({ length: parts }, (_, i) => low(i));
-    return { name, lows, peak: Math.max(...values), grows };
+    const steadyRise = Math.min(low(3) - low(2), low(4) - low(3));
+    // A value that could not be measured is NaN, and fails too.
+    const grows = !(steadyRise <= margin);
+    return { name, lows: [0, 1, 2, 3, 4].map(low), peak: Math.max(...values), grows };
   });
 }

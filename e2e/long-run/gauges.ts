@@ -1,7 +1,8 @@
 // Measures everything that could grow.
 
+import assert from "node:assert/strict";
 import { readdirSync, statSync } from "node:fs";
-import type { Sample } from "../../rigs/levels.ts";
+import type { Quantity, Sample } from "../../rigs/levels.ts";
 import { procFile } from "../../rigs/proc.ts";
 import { urlHost } from "../../rigs/url-host.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
@@ -13,6 +14,7 @@ export interface Subject {
   readonly pod: Pod;
   readonly pid: number;
   readonly metricsPort: number | undefined;
+  readonly hasRocksDb: boolean;
 }
 
 /** The processes that must last through the run. `measure` rejects once one has ended. */
@@ -22,6 +24,7 @@ export async function findSubjects(): Promise<Subject[]> {
     pod,
     pid: processOf(pod, ["quoin", command]),
     metricsPort,
+    hasRocksDb: command === "server" || command === "standby",
   });
   const following = (await standby.owned<Pod>(resources.pods)).find(
     (it) => it.status?.phase === "Running",
@@ -40,35 +43,60 @@ export async function measure(subjects: readonly Subject[], s3: TestS3): Promise
   return Object.assign({}, ...parts);
 }
 
-async function ofProcess({ name, pod, pid, metricsPort }: Subject): Promise<Sample> {
+async function ofProcess(subject: Subject): Promise<Sample> {
+  const { name, pid, hasRocksDb } = subject;
   const status = procFile(pid, "status");
   if (status === "") throw new Error(`the process of ${name} has ended`);
   const field = (key: string): number =>
     Number(new RegExp(`^${key}:\\s+(\\d+)`, "m").exec(status)?.[1]);
-  const sample: Sample = {};
-  sample[`${name}: memory, MiB`] = field("RssAnon") / 1024;
+  const sample: Sample = { ...(await ofVolumes(subject)), ...(await ofMetrics(subject)) };
+  const memory = hasRocksDb ? "memory with RocksDB, MiB" : "memory, MiB";
+  sample[`${name}: ${memory}`] = field("RssAnon") / 1024;
   sample[`${name}: threads`] = field("Threads");
   sample[`${name}: descriptors`] = readdirSync(`/proc/${pid}/fd`).length;
+  return sample;
+}
+
+async function ofVolumes({ name, pod, pid, hasRocksDb }: Subject): Promise<Sample> {
   const mounts = pod.spec?.containers[0]?.volumeMounts ?? [];
   const folders = mounts.map((it) => `/proc/${pid}/root${it.mountPath}`);
-  // du fails if a file goes meanwhile, and still prints the total.
-  const total = await execute(["sh", "-c", 'du -skc "$@" | tail -1', "du", ...folders]);
-  sample[`${name}: disk, MiB`] = Number.parseInt(total, 10) / 1024;
-  if (metricsPort !== undefined) {
-    const page = await fetch(`http://${urlHost(pod.status?.podIP)}:${metricsPort}/metrics`);
-    sample[`${name}: metric series`] = (await page.text()).split(/^\w/m).length - 1;
+  // find fails if a file goes meanwhile, and still prints the others.
+  const script = `find "$@" -type f -printf '%k %p\\n' || true`;
+  const listing = await execute(["sh", "-c", script, "find", ...folders]);
+  const sample: Sample = {};
+  for (const [, kib, path = ""] of listing.matchAll(/^(\d+) (.+)$/gm)) {
+    const key = `${name}: ${kindOfFile(path)}` as const;
+    sample[key] = (sample[key] ?? 0) + Number(kib) / 1024;
   }
+  if (hasRocksDb) assert.ok(sample[`${name}: RocksDB's files, MiB`], `found no data of ${name}`);
+  return sample;
+}
+
+function kindOfFile(path: string): Quantity {
+  if (path.includes("/member/wal/")) return "WAL, MiB";
+  return /\/\d+\.(sst|log)$/.test(path) ? "RocksDB's files, MiB" : "other files, MiB";
+}
+
+async function ofMetrics({ name, pod, metricsPort }: Subject): Promise<Sample> {
+  if (metricsPort === undefined) return {};
+  const page = await fetch(`http://${urlHost(pod.status?.podIP)}:${metricsPort}/metrics`);
+  const metrics = (await page.text()).match(/^\w+/gm) ?? [];
+  const sample: Sample = {};
+  // A histogram counts once, by its `_count`.
+  sample[`${name}: metric series`] = metrics.filter((it) => !/_(bucket|sum)$/.test(it)).length;
   return sample;
 }
 
 async function ofStorage({ server }: TestS3): Promise<Sample> {
   const keys = await server.keys(bucket);
+  const segments = keys.filter((it) => it.endsWith(".seg"));
   const sizeOf = (key: string): number =>
     statSync(server.fileOf(bucket, key), { throwIfNoEntry: false })?.size ?? 0;
   return {
-    "storage: objects": keys.length,
-    "storage: unfinished objects": (await server.uploads(bucket)).length,
-    "storage: size, MiB": keys.reduce((sum, key) => sum + sizeOf(key), 0) / 2 ** 20,
+    "storage: segments": segments.length,
+    "storage: objects in the bucket": keys.length - segments.length,
+    "storage: bucket, MiB": keys.reduce((sum, key) => sum + sizeOf(key), 0) / 2 ** 20,
+    "unfinished uploads: objects": (await server.uploads(bucket)).length,
   };
 }
 

@@ -80,7 +80,7 @@ function progress(): string {
 
 function checkLevels(): void {
   const levels = levelsOf(samples);
-  console.log("The peak, and then the lowest value in each part of the run:");
+  console.log("The peak, and then the lowest value in each fifth of the run:");
   for (const { name, lows, peak } of levels) {
     console.log(name.padEnd(48), ...[peak, ...lows].map((it) => it.toFixed(1).padStart(8)));
   }
