@@ -52,7 +52,7 @@ export async function downloadSmall(
   maxBytes: number,
   version?: string,
 ): Promise<Uint8Array | undefined> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key), VersionId: version };
+  const input = { ...session.target(key), VersionId: version };
   const bytes = await session.try(
     `read ${key}`,
     async (client, options) => {

@@ -143,13 +143,13 @@ function objectVerdict(error: unknown): Verdict | undefined {
     );
   }
   // Ceph gives no reason for these two.
-  if (described(error) === "InvalidRequest (HTTP 400)") {
+  if (isUnexplained(error, "InvalidRequest")) {
     return verdict(
       "InvalidConfig",
       "If a lock period is set, use a bucket with Object Lock, or remove the lock period. If kmsKeyID is set, check that the server has SSE-KMS, and use https.",
     );
   }
-  if (described(error) === "InvalidArgument (HTTP 400)") {
+  if (isUnexplained(error, "InvalidArgument")) {
     return verdict(
       "InvalidConfig",
       "If storageClass or kmsKeyID is set, check that the server has it.",
@@ -246,12 +246,19 @@ function classify(error: unknown): Verdict {
   );
 }
 
+/** Empty if the server gave none. The SDK then reports "UnknownError", as for every response to HEAD. */
+function reasonOf(error: unknown): string {
+  return error instanceof Error && error.message !== "UnknownError" ? error.message : "";
+}
+
+const isUnexplained = (error: unknown, name: string): boolean =>
+  nameOf(error) === name && statusOf(error) === 400 && reasonOf(error) === "";
+
 /** Name, status and message of an error, in one short line. */
 export function described(error: unknown): string {
   const name = nameOf(error);
-  const message = error instanceof Error ? error.message : "";
-  // A response to HEAD has no body, so the SDK reports "UnknownError".
-  const words = message === "" || message === "UnknownError" ? "" : `: ${message}`;
+  const reason = reasonOf(error);
+  const words = reason === "" ? "" : `: ${reason}`;
   const status = statusOf(error);
   return `${name}${status === undefined ? "" : ` (HTTP ${status})`}${words}`
     .replace(/\s+/g, " ")

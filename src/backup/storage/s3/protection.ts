@@ -4,7 +4,6 @@ import {
   DeleteObjectCommand,
   GetObjectLegalHoldCommand,
   GetObjectRetentionCommand,
-  HeadObjectCommand,
   type HeadObjectCommandOutput,
   PutObjectRetentionCommand,
 } from "@aws-sdk/client-s3";
@@ -53,7 +52,8 @@ async function findProblem(
   lock: Lock | undefined,
 ): Promise<string | undefined> {
   const { kmsKeyID } = session.options;
-  let found = await lookAt(session, key);
+  const readHeaders = () => session.head(`look at the new object ${key}`, key);
+  let found = await readHeaders();
   if (kmsKeyID !== undefined && !found.ServerSideEncryption?.startsWith("aws:kms"))
     return `did not encrypt it with the KMS key ${kmsKeyID}. Use a server that has SSE-KMS, or remove kmsKeyID`;
   if (lock === undefined || hasLock(found, lock)) return undefined;
@@ -66,7 +66,7 @@ async function findProblem(
   // Only a bucket with versions has locks.
   if (found.VersionId) {
     await addLock(session, key, found.VersionId, lock);
-    found = await lookAt(session, key);
+    found = await readHeaders();
   }
   if (hasLock(found, lock)) return undefined;
   const until = found.ObjectLockRetainUntilDate?.toISOString();
@@ -75,13 +75,6 @@ async function findProblem(
   return (
     `locked it as ${found.ObjectLockMode} until ${until}, and not as ${modes[lock.mode]} until ${lock.until}. ` +
     "Remove the bucket's default retention, or give it the lock's mode and allow s3:PutObjectRetention"
-  );
-}
-
-function lookAt(session: S3Session, key: string): Promise<HeadObjectCommandOutput> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
-  return session.try(`look at the new object ${key}`, (client, options) =>
-    client.send(new HeadObjectCommand(input), options),
   );
 }
 
@@ -103,8 +96,7 @@ async function addLock(
   lock: Lock,
 ): Promise<void> {
   const input = {
-    Bucket: session.bucket,
-    Key: session.objectKey(key),
+    ...session.target(key),
     VersionId: version,
     Retention: { Mode: modes[lock.mode], RetainUntilDate: new Date(lock.until) },
   };
@@ -117,18 +109,15 @@ async function addLock(
 
 /** Without s3:ListBucket, both requests are denied for any missing object. So this is no proof. */
 export async function mayHideLock(session: S3Session, key: string): Promise<boolean> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
-  const isUnreadable = await session.try(
-    `look for ${key}`,
-    (client, options) => client.send(new HeadObjectCommand(input), options).then(() => false),
-    { answer: (error) => statusOf(error) === 403 },
-  );
-  return isUnreadable || (await cannotSeeLocks(session, key));
+  const found = await session.head(`look for ${key}`, key, {
+    answer: (error) => (statusOf(error) === 403 ? "denied" : "unknown"),
+  });
+  return found === "denied" || (await cannotSeeLocks(session, key));
 }
 
 /** Without the permission to read locks, HEAD leaves them out and gives no error. */
 function cannotSeeLocks(session: S3Session, key: string): Promise<boolean> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  const input = session.target(key);
   return session.try(
     `read the lock of ${key}`,
     (client, options) =>
@@ -139,7 +128,7 @@ function cannotSeeLocks(session: S3Session, key: string): Promise<boolean> {
 
 /** Deletes a probe, or a new object that lacks its protection. Nothing relies on that, so a failure is ignored. */
 export async function discard(session: S3Session, key: string): Promise<void> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  const input = session.target(key);
   await session
     .try(`delete ${key}`, (client, options) => client.send(new DeleteObjectCommand(input), options))
     .catch(() => {});
@@ -169,7 +158,7 @@ export function cannotSeeHolds(
   key: string,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
+  const input = session.target(key);
   return session.try(
     `read the hold of ${key}`,
     (client, options) =>

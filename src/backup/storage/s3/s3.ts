@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import {
   AbortMultipartUploadCommand,
   DeleteObjectCommand,
-  HeadObjectCommand,
   ListMultipartUploadsCommand,
   type ListMultipartUploadsCommandOutput,
   PutObjectCommand,
@@ -96,7 +95,7 @@ export class S3Destination implements Destination {
   async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
     assertKey(key);
     const input = {
-      ...this.#target(key),
+      ...this.#session.target(key),
       ...this.#session.encryption,
       ...lockFields(lock),
       ...contentMd5(bytes),
@@ -178,15 +177,11 @@ export class S3Destination implements Destination {
   async delete(key: string): Promise<void> {
     assertKey(key);
     const signal = untilCleanedUp(this.#session.signal);
-    const found = await this.#session.try(
-      `delete ${key}`,
-      (client, options) => client.send(new HeadObjectCommand(this.#target(key)), options),
+    const found = await this.#session.head(`delete ${key}`, key, {
+      signal,
       // A user who may not read the object may still delete it.
-      {
-        signal,
-        answer: (error) => (isAbsent(error) ? "gone" : isRefusal(error) ? "unknown" : undefined),
-      },
-    );
+      answer: (error) => (isAbsent(error) ? "gone" : isRefusal(error) ? "unknown" : undefined),
+    });
     if (found === "gone") return;
     if (found !== "unknown") {
       assertUnlocked(key, found);
@@ -196,7 +191,7 @@ export class S3Destination implements Destination {
     }
     await this.#session.try(
       `delete ${key}`,
-      (client, options) => client.send(new DeleteObjectCommand(this.#target(key)), options),
+      (client, options) => client.send(new DeleteObjectCommand(this.#session.target(key)), options),
       {
         signal,
         answer: (error) => (isGone(error) ? "gone" : undefined),
@@ -213,7 +208,7 @@ export class S3Destination implements Destination {
       if (begunMs < latestMs && timeOfKey(key) !== undefined) old.push({ key, uploadId });
     }
     for (const { key, uploadId } of old) {
-      const upload = { ...this.#target(key), UploadId: uploadId };
+      const upload = { ...this.#session.target(key), UploadId: uploadId };
       await this.#session.try(
         `end the unfinished upload of ${key}`,
         (client, options) => client.send(new AbortMultipartUploadCommand(upload), options),
@@ -230,7 +225,7 @@ export class S3Destination implements Destination {
   /** False if the storage refuses the write. A write-once bucket does that by its lock or its policy. */
   #takesProbe(key: string): Promise<boolean> {
     const input = {
-      ...this.#target(key),
+      ...this.#session.target(key),
       ...this.#session.encryption,
       ...contentMd5(conditionProbe),
       Body: conditionProbe,
@@ -254,10 +249,6 @@ export class S3Destination implements Destination {
       "cannot see legal holds; if the bucket has Object Lock, retention can hide a held backup behind a delete marker",
       { storage: this.uri, advice: "allow s3:GetObjectLegalHold and s3:GetObjectRetention" },
     );
-  }
-
-  #target(key: string) {
-    return { Bucket: this.#session.bucket, Key: this.#session.objectKey(key) };
   }
 
   async *#unfinished(

@@ -1,7 +1,7 @@
 /** Configures the S3 client and retries its requests. */
 
 import { createHash, getFips } from "node:crypto";
-import { S3Client } from "@aws-sdk/client-s3";
+import { HeadObjectCommand, type HeadObjectCommandOutput, S3Client } from "@aws-sdk/client-s3";
 import { type BackupError, isOf } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
@@ -78,6 +78,11 @@ export class S3Session {
     return this.#prefix + key;
   }
 
+  /** The fields of a request for one object. */
+  target(key: string) {
+    return { Bucket: this.bucket, Key: this.objectKey(key) };
+  }
+
   /** The fields of a request for a listing. */
   below(prefix: string) {
     return { Bucket: this.bucket, Prefix: this.objectKey(prefix) };
@@ -105,6 +110,19 @@ export class S3Session {
       });
     const failure = (error: unknown) => this.error(error, doing);
     return retry(sendInTime, { signal, retryMs: this.#retryMs, failure, answer });
+  }
+
+  /** Reads an object's headers, as one request of try(). */
+  head<A = never>(
+    doing: string,
+    key: string,
+    tryOptions?: TryOptions<A>,
+  ): Promise<HeadObjectCommandOutput | A> {
+    return this.try(
+      doing,
+      (client, options) => client.send(new HeadObjectCommand(this.target(key)), options),
+      tryOptions,
+    );
   }
 
   /** Sends a write with the condition that its key is free, unless the server has no such condition. */

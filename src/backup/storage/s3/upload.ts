@@ -7,7 +7,6 @@ import {
   type CompletedPart,
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
-  HeadObjectCommand,
   PutObjectCommand,
   type StorageClass,
   UploadPartCommand,
@@ -41,14 +40,11 @@ export function partBytesFor(sizeBytes: number): number {
 
 /** Rejects with AlreadyExists if the key has an object. */
 export async function assertKeyIsFree(session: S3Session, key: string): Promise<void> {
-  const input = { Bucket: session.bucket, Key: session.objectKey(key) };
-  const found = await session.try(
-    `look for ${key}`,
-    (client, options) => client.send(new HeadObjectCommand(input), options),
+  const found = await session.head(`look for ${key}`, key, {
     // A HEAD response has no body, so a missing object looks like a missing bucket or, without
     // list permission, like bad credentials. The upload will report the real error.
-    { answer: (error) => (isRefusal(error) ? "none" : undefined) },
-  );
+    answer: (error) => (isRefusal(error) ? "none" : undefined),
+  });
   if (found !== "none") throw alreadyExists(key);
 }
 
@@ -163,7 +159,7 @@ export class S3Upload implements ObjectWriter {
   }
 
   get #target() {
-    return { Bucket: this.#session.bucket, Key: this.#session.objectKey(this.#key) };
+    return this.#session.target(this.#key);
   }
 
   get #settings() {
@@ -303,11 +299,10 @@ export class S3Upload implements ObjectWriter {
   }
 
   async #owner(): Promise<"Us" | "Another" | "Nobody"> {
-    const found = await this.#session.try(
-      this.#what,
-      (client, options) => client.send(new HeadObjectCommand(this.#target), options),
-      { signal: this.#signal, answer: (error) => (isAbsent(error) ? "none" : undefined) },
-    );
+    const found = await this.#session.head(this.#what, this.#key, {
+      signal: this.#signal,
+      answer: (error) => (isAbsent(error) ? "none" : undefined),
+    });
     if (found === "none") return "Nobody";
     return found.Metadata?.["quoin-upload"] === this.#mark["quoin-upload"] ? "Us" : "Another";
   }
