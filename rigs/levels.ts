@@ -11,13 +11,15 @@ const margins = {
   "memory, MiB": 8,
   // The block cache of 32 MiB also fills during the first hour.
   "memory with RocksDB, MiB": 16,
-  // These three free up to 64 MiB at once, so their lowest values cannot rise twice by half of that.
+  // These three may free 64 MiB at once, so their lowest values cannot rise twice by half of that.
   "WAL, MiB": 32,
   "RocksDB's files, MiB": 32,
   "bucket, MiB": 32,
   "other files, MiB": 1,
   // A merge can be 90 s late in the samples, which is 45 segments.
   segments: 25,
+  // The log compresses too well for the bucket's size to show whether it expires. If not, this rises by 20.
+  "age of the oldest segment, minutes": 10,
   // Retention keeps a base more or less, depending on where the window begins.
   "objects in the bucket": 8,
   // These two notice one more item for each change of leader.

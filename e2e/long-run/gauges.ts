@@ -5,6 +5,7 @@ import { readdirSync, statSync } from "node:fs";
 import type { Quantity, Sample } from "../../rigs/levels.ts";
 import { procFile } from "../../rigs/proc.ts";
 import { urlHost } from "../../rigs/url-host.ts";
+import { parseSegment } from "../../src/backup/archive/names.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
 import { api, execute, leadingOperator, processOf, type TestS3 } from "../rig/index.ts";
 import { backups, bucket, cluster, schedule, standby } from "./site.ts";
@@ -74,7 +75,7 @@ async function ofVolumes({ name, pod, pid, hasRocksDb }: Subject): Promise<Sampl
 
 function kindOfFile(path: string): Quantity {
   if (path.includes("/member/wal/")) return "WAL, MiB";
-  return /\/\d+\.(sst|log)$/.test(path) ? "RocksDB's files, MiB" : "other files, MiB";
+  return /\/(\d+\.(sst|log)|LOG)$/.test(path) ? "RocksDB's files, MiB" : "other files, MiB";
 }
 
 async function ofMetrics({ name, pod, metricsPort }: Subject): Promise<Sample> {
@@ -89,11 +90,14 @@ async function ofMetrics({ name, pod, metricsPort }: Subject): Promise<Sample> {
 
 async function ofStorage({ server }: TestS3): Promise<Sample> {
   const keys = await server.keys(bucket);
-  const segments = keys.filter((it) => it.endsWith(".seg"));
+  const segments = keys.flatMap((key) => parseSegment({ key, sizeBytes: 0, modifiedMs: 0 }) ?? []);
+  const nowMs = Date.now();
+  const oldestMs = Math.min(nowMs, ...segments.map((it) => it.endMs));
   const sizeOf = (key: string): number =>
     statSync(server.fileOf(bucket, key), { throwIfNoEntry: false })?.size ?? 0;
   return {
     "storage: segments": segments.length,
+    "storage: age of the oldest segment, minutes": (nowMs - oldestMs) / 60_000,
     "storage: objects in the bucket": keys.length - segments.length,
     "storage: bucket, MiB": keys.reduce((sum, key) => sum + sizeOf(key), 0) / 2 ** 20,
     "unfinished uploads: objects": (await server.uploads(bucket)).length,

@@ -40,6 +40,7 @@ test("the long run finds each leak that its margins name", () => {
     "below a sawtooth: memory, MiB": 100 + 10 * (minute % 20) + 0.5 * minute,
     "a quarter of the values: memory with RocksDB, MiB": 100 + minute,
     "never freed: WAL, MiB": 4 * minute,
+    "never expired: age of the oldest segment, minutes": minute,
     "one for each backup: objects in the bucket": 30 + Math.floor(minute),
     "one for each change of leader: metric series": 900 + Math.floor(minute / 3),
     "one for each renewal: descriptors": 70 + Math.floor(minute / 5),
