@@ -1,4 +1,4 @@
-// Members that are stopped during writes send every acknowledged write to an open stream.
+// A member that is stopped during writes sends an open stream every write up to its last acknowledged one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ const cases = [
 ];
 
 for (const { what, size, threads, follows } of cases) {
-  test(`SIGTERM of ${what} leaves no acknowledged write unsent`, async () => {
+  test(`SIGTERM of ${what} sends all writes up to the followed member's last`, async () => {
     await using stack = new AsyncDisposableStack();
     const { path } = stack.use(await tempDir());
     const flags = [`--quoin-client-threads=${threads}`];
@@ -38,20 +38,23 @@ for (const { what, size, threads, follows } of cases) {
     const stream = archive.follow(followed.endpoint, { after, periodMs: 10_000 });
     await stream.next();
 
-    const acknowledged = new Set<string>();
+    const revisionsByKey = new Map<string, number>();
+    let lastOwnRevision = 0;
     let count = 0;
     let lastBegunMs = 0;
-    const writers = clients.map(async (client) => {
+    const writers = clients.map(async (client, i) => {
       for (;;) {
         const key = `k${count++}`;
         const begunMs = Date.now();
-        await client.kv.put(key, "v".repeat(10_000), { timeoutMs: 3000 });
-        acknowledged.add(key);
+        const { header } = await client.kv.put(key, "v".repeat(10_000), { timeoutMs: 3000 });
+        const revision = header?.revision ?? 0;
+        revisionsByKey.set(key, revision);
+        if (i % size === follows) lastOwnRevision = Math.max(lastOwnRevision, revision);
         lastBegunMs = Math.max(lastBegunMs, begunMs);
       }
     });
     const written = Promise.allSettled(writers);
-    await until("several batches of writes", () => acknowledged.size > 250);
+    await until("several batches of writes", () => lastOwnRevision > 250);
     const stopped = Promise.all(members.map((member) => member.stop()));
     const sent: string[] = [];
     let completeMs = 0;
@@ -66,8 +69,10 @@ for (const { what, size, threads, follows } of cases) {
     };
     await assert.rejects(read(), (error) => isEtcdError(error, "Stopped"));
     await Promise.all([stopped, written]);
-    for (const key of sent) acknowledged.delete(key);
-    assert.deepEqual([...acknowledged], []);
+    for (const key of sent) revisionsByKey.delete(key);
+    // The other two are a quorum. They may finish their requests after the followed member has ended.
+    const unsent = [...revisionsByKey].filter(([, revision]) => revision <= lastOwnRevision);
+    assert.deepEqual(unsent, []);
     if (size === 1) assert.ok(completeMs >= lastBegunMs);
   });
 }

@@ -38,3 +38,35 @@ test("a leader that stood still does not claim that its entries were committed a
   const starts = (value as quoinpb.LogBatch).marks.map((mark) => mark.earliestMs);
   assert.deepEqual(starts, [10_100, 10_100, 15_200]);
 });
+
+test("a member with peers keeps applying for 300 ms of its stop, and a lone one does not wait", async () => {
+  for (const [voters, expected] of [
+    [
+      [1n, 2n, 3n],
+      ["wait 300 ms", "read index"],
+    ],
+    [[1n], ["read index"]],
+  ]) {
+    const steps: string[] = [];
+    const after = (ms: number, fire: () => void): (() => void) => {
+      const timer = setImmediate(() => {
+        steps.push(`wait ${ms} ms`);
+        fire();
+      });
+      return () => clearImmediate(timer);
+    };
+    const wait = (done: () => void): void => {
+      steps.push("read index");
+      done();
+    };
+    const archive = new Archive({
+      node: { isLeader: true, confState: () => ({ voters }) },
+      applier: { appliedIndex: 0 },
+      holds: { isEmpty: true },
+      rounds: { wait },
+      clock: { nowMs: () => 0, wallMs: () => 0, after },
+    } as never);
+    await archive.catchUp();
+    assert.deepEqual(steps, expected);
+  }
+});
