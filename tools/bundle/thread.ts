@@ -6,10 +6,11 @@ import { lazyCertificateParser } from "./lazy.ts";
 
 export const embedThread: Plugin = {
   name: "embed the client thread",
-  setup: ({ onLoad }) => {
+  setup: ({ onLoad, initialOptions }) => {
     onLoad({ filter: /\/src\/assembly\/threads\/start\.ts$/ }, async ({ path }) => {
       const { outputFiles } = await build({
         entryPoints: [join(path, "../main.ts")],
+        nodePaths: initialOptions.nodePaths ?? [],
         bundle: true,
         platform: "node",
         format: "cjs",

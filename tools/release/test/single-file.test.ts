@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempDisposableSync } from "node:fs";
+import { cpSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -15,7 +15,13 @@ const script = join(folder.path, "quoin.cjs");
 const quoin = (...args: string[]) =>
   execFileSync(process.execPath, [script, ...args], { encoding: "utf8", stdio: "pipe" });
 
-before(() => bundle(join(root, "src/bin/quoin.ts"), process.arch, script));
+before(async () => {
+  // A release is built from a copy of the sources, which has no node_modules.
+  using copy = mkdtempDisposableSync(join(tmpdir(), "quoin-sources-"));
+  cpSync(join(root, "src"), join(copy.path, "src"), { recursive: true });
+  cpSync(join(root, "package.json"), join(copy.path, "package.json"));
+  await bundle(join(copy.path, "src/bin/quoin.ts"), process.arch, script);
+});
 after(() => folder.remove());
 
 test("quoin runs as one script, without node_modules", () => {
