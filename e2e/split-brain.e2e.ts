@@ -153,7 +153,7 @@ async function promoteAfterQuorumLoss(pair: Pair, t: TestContext): Promise<void>
   );
   await assert.rejects(
     plugin(shop, "recover", name, `--incident=${status?.incident?.id}`),
-    /no recovery.*turn/,
+    /no recovery.*lost the pair's epoch/,
   );
 
   await dr.archives(await writer.progress(dr.namespace));
