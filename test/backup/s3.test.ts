@@ -315,6 +315,16 @@ test("an offer needs no permission to delete its probe", async (t) => {
   assert.match(written.join(" "), /^\/shelf\/a\/write-probe-\S+ \/shelf\/a\/k\?\S+$/);
 });
 
+test("a write is repeated if a rival's deletion has removed its folder meanwhile", async (t) => {
+  let puts = 0;
+  const destination = await bucket(t, ({ method }) => {
+    if (method !== "PUT") return refusal(404, "NoSuchKey");
+    return ++puts === 1 ? refusal(409, "ExistingObjectIsDirectory") : undefined;
+  });
+  await destination.writeSmall("a/k", bytes);
+  assert.equal(puts, 2);
+});
+
 test("commit() looks at the key again, because a server may ignore the condition", async (t) => {
   const stored = oneObject();
   const destination = await bucket(t, stored.answer);

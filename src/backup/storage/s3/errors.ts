@@ -230,6 +230,14 @@ function classify(error: unknown): Verdict {
       true,
     );
   }
+  // versitygw also says this if another request deletes the last object of the folder meanwhile.
+  if (name === "ExistingObjectIsDirectory") {
+    return verdict(
+      "DestinationFailed",
+      "Check that the server can create the key's folders, and that no folder has the key's name.",
+      true,
+    );
+  }
   // The callers have looked for the object that should be in the way.
   if (name === "PreconditionFailed") {
     return verdict(
