@@ -82,8 +82,7 @@ async function get(
   signal: AbortSignal | undefined,
 ): Promise<GetObjectCommandOutput> {
   const input = {
-    Bucket: session.bucket,
-    Key: session.objectKey(key),
+    ...session.target(key),
     VersionId,
     ...(at > 0 && { Range: `bytes=${at}-` }),
     ...(at > 0 && etag !== undefined && { IfMatch: etag }),
