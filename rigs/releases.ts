@@ -1,5 +1,12 @@
 /** The released commits, oldest first. Upgrades are tested from the first and from the latest. */
-export const releases = ["7261f61", "b65d503", "d4fc81ca", "e81e13d3", "ae645547"] as const;
+export const releases = [
+  "7261f61",
+  "b65d503",
+  "d4fc81ca",
+  "e81e13d3",
+  "ae645547",
+  "b97a5628",
+] as const;
 
 /** It writes format 1 of everything (docs/upgrade.md). */
 export const firstRelease: string = releases[0];
