@@ -26,8 +26,9 @@ import {
   type StoredName,
   sideOf,
 } from "../graph/index.ts";
-import { isClusterPrefix, parseRecordKey } from "../object-keys.ts";
+import { isClusterPrefix } from "../object-keys.ts";
 import type { Destination, Manifest } from "../types.ts";
+import { lastManifestIn } from "./last-manifest.ts";
 
 export interface Relatives {
   readonly found: readonly StoredName[];
@@ -113,10 +114,7 @@ export async function readNameRecords(
     const record = await readHistoryRecord(place, id);
     if (record !== undefined && "id" in record) nameRecords.push(record);
   }
-  const objects = await Array.fromAsync(destination.list(prefix, { isShallow: true }));
-  const last = objects
-    .map(({ key }) => parseRecordKey(key))
-    .findLast((it) => it?.role === "manifest");
+  const last = await lastManifestIn(place);
   const found =
     last &&
     (await readRecord(destination, last.artifact).catch((error: unknown) => {

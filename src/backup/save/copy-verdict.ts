@@ -31,14 +31,15 @@ interface CopyRun {
 /** The message is empty if there is nothing to report. */
 export async function checkCopyOutlook(
   options: CopyOptions,
-  { first, selection, sources, alreadyCopied }: CopyRun,
+  run: CopyRun,
   from: Job,
   to: Job,
 ): Promise<Omit<JobReport, "seconds">> {
+  const { first, selection, sources, alreadyCopied } = run;
   const leftOut = newerLeftOut(first, selection, alreadyCopied);
   if (leftOut?.hasStopped)
     return { outcome: "Failed", reason: "InvalidConfig", message: leftOut.message };
-  const { verdict, warning, remark } = await outlookOfSecond(options, sources, from, to);
+  const { verdict, warning, remark } = await outlookOfSecond(options, run, from, to);
   const warnings = [leftOut?.message, warning && `This is about the second storage. ${warning}`];
   const remarks = [
     remark,
@@ -55,14 +56,15 @@ export async function checkCopyOutlook(
 
 function outlookOfSecond(
   options: CopyOptions,
-  sources: readonly Manifest[],
+  { sources, alreadyCopied }: CopyRun,
   from: Job,
   to: Job,
 ): Promise<Outlook> {
   const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
   const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
   const source = { uri: from.destination.uri, backups: sources.toSorted(newestFirst).reverse() };
-  return checkRestore(storeOf(options, to), to, (second) => {
+  const copied = { key: newest?.key, isFirst: alreadyCopied.size === 0 };
+  return checkRestore(storeOf(options, to), copied, to, (second) => {
     const written = { ...second, source };
     const backup = newest && backupWithKey(written.graph, newest.key);
     if (backup !== undefined) return outlookOfBackup(written, backup);

@@ -43,7 +43,8 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   const { destination, steps } = job;
   job.keys.assertMatching();
   await sweep(given, job);
-  const { options, stored, problem } = await steps.run("upload", () => upload(given, job, machine));
+  const uploaded = await steps.run("upload", () => upload(given, job, machine));
+  const { options, stored, problem } = uploaded;
   const uri = uriOf(destination, stored.key);
   job.stored = { manifest: stored, uri };
   const method =
@@ -57,7 +58,7 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
     options.verify === "Restore" && manifest.archive !== undefined && !options.skipsProof;
   const proof = shouldProveLog ? ` ${await proveLog(options, manifest, job, machine)}` : "";
   if (problem === undefined) await retention(options, job, { newBackupKey: manifest.key });
-  const outlook = await outlookAfter(options, manifest, job);
+  const outlook = await outlookAfter(uploaded, job);
   const unpruned = problem && `${problem} So retention has not run.`;
   const { warning } = warningField([unpruned, outlook?.warning]);
   const { pruned } = job;
@@ -87,12 +88,11 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
  * does that for its own bases, and a restore is meant to pass over a safety backup.
  */
 async function outlookAfter(
-  options: SaveOptions,
-  saved: Manifest,
+  { options, stored: saved, isFirst }: Uploaded,
   job: Job,
 ): Promise<Outlook | undefined> {
   if (options.isArchiverBase || isSafetyBackup(saved)) return undefined;
-  return await checkRestore(storeOf(options, job), job, (written) => {
+  return await checkRestore(storeOf(options, job), { key: saved.key, isFirst }, job, (written) => {
     const backup = backupWithKey(written.graph, saved.key);
     if (backup === undefined) {
       const remark = "The storage does not list this backup, so a restore could not be checked.";
@@ -106,6 +106,8 @@ interface Uploaded {
   /** With the defaults that depend on the cluster. */
   readonly options: SaveOptions;
   readonly stored: Manifest;
+  /** The name had no backup before. */
+  readonly isFirst: boolean;
   /** Why the cluster was not identified. */
   readonly problem: string | undefined;
 }
@@ -123,10 +125,18 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
     return true;
   };
   let before = await contentsBefore(options, job);
-  const listedMs = performance.now();
+  let listedMs = performance.now();
+  const isListingOld = (): boolean => performance.now() - listedMs > toleranceMs;
+  const listAgain = async (): Promise<void> => {
+    before = (await contentsBefore(options, job)) ?? before;
+    listedMs = performance.now();
+  };
   let attempts = 0;
   const attempt = async (client: Client, member: ChosenMember): Promise<Uploaded> => {
     await assertNotHandedOver(options, job, member);
+    // Another Job may have stored meanwhile. Without its objects, an emptied cluster could pass for
+    // the first of its name, and get the lineage of the lost data.
+    if (attempts > 0 || isListingOld()) await listAgain();
     const asked = { ...job, client, member, store: storeOf(options, job) };
     // The only member left may be a learner or very slow, so that the cluster cannot be identified.
     // With a given lineage, later attempts store the backup anyway: that matters more than its
@@ -143,11 +153,11 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
     assertNotNewlyMixingKeyKinds(options, job, before);
     // List again after a wait. Log that was archived meanwhile would otherwise seem to be newer
     // than this backup.
-    if (performance.now() - listedMs > toleranceMs)
-      before = (await contentsBefore(options, job)) ?? before;
+    if (isListingOld()) await listAgain();
     return {
       options,
       problem,
+      isFirst: before?.backups.length === 0,
       stored: await store(options, job, { client, member, before, identified }, machine),
     };
   };

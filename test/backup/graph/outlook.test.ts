@@ -9,7 +9,7 @@ import type { Manifest } from "../../../src/backup/types.ts";
 import { msOf, original, restored, TestBucket } from "./bucket.ts";
 
 const after = (bucket: TestBucket, { key }: Manifest): Promise<Outlook> =>
-  checkRestore(bucket.placeOf(), bucket.job, (written) => {
+  checkRestore(bucket.placeOf(), { key, isFirst: false }, bucket.job, (written) => {
     const backup = backupWithKey(written.graph, key) ?? assert.fail("it is not stored");
     return outlookOfBackup(written, backup);
   });

@@ -241,6 +241,13 @@ function checkListing(check: Check): void {
     assert.deepEqual(await Array.fromAsync(rest, (it) => it.key), keys.slice(1, 4));
   });
 
+  check("a list() with `enough` has at least the first objects", async ({ destination }) => {
+    const keys = ["a/1", "a/20", "a/21/x", "a/22", "a/23", "a/3"];
+    for (const it of keys) await put(destination, it, text(it));
+    const first = destination.list("a/2", { after: "a/20", enough: 2 });
+    assert.deepEqual((await Array.fromAsync(first, (it) => it.key)).slice(0, 2), keys.slice(2, 4));
+  });
+
   check(
     "folders() has the folders directly below the prefix, in order",
     async ({ destination }) => {

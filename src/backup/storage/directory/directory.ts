@@ -112,9 +112,8 @@ export class DirectoryDestination implements Destination {
 
   async *list(prefix: string, range: ListingRange = {}): AsyncIterable<StoredObject> {
     await this.#doing(`list ${prefix}`, () => this.#assertRoot());
-    const files = this.#walk(prefix, (name) => !isUnfinished(name), range.isShallow);
+    const files = this.#walk(prefix, (name) => !isUnfinished(name), range);
     for await (const { key, path } of files) {
-      if (!isBeforeEnd(key, range)) return;
       if (!isInRange(key, prefix, range)) continue;
       const found = await this.#doing(`list ${key}`, () => statOrNothing(path));
       // The folder has changed since it was read. A later file may have taken this one's place.
@@ -236,9 +235,13 @@ export class DirectoryDestination implements Destination {
   async *#walk(
     prefix: string,
     passes: (name: string) => boolean,
-    isShallow = false,
+    range: ListingRange = {},
   ): AsyncGenerator<{ key: string; path: string }> {
     assertPrefix(prefix);
+    const { after = "", isShallow } = range;
+    // A directory that sorts before `after` may still have it, and later keys.
+    const mayBeInRange = (key: string): boolean =>
+      (key > after || after.startsWith(key)) && isBeforeEnd(key, range);
     // A stack for a depth-first walk. Directories end in "/".
     const waiting = [prefix.slice(0, prefix.lastIndexOf("/") + 1)];
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
@@ -252,6 +255,7 @@ export class DirectoryDestination implements Destination {
         .filter((it) => (it.isDirectory() ? !isShallow : it.isFile() && passes(it.name)))
         .filter((it) => (next + it.name).startsWith(prefix) || isUnfinished(it.name))
         .map((it) => next + it.name + (it.isDirectory() ? "/" : ""))
+        .filter(mayBeInRange)
         .sort((a, b) => Buffer.compare(Buffer.from(b), Buffer.from(a)));
       for (const key of below) waiting.push(key);
     }

@@ -129,12 +129,14 @@ export async function* liveObjects(
   range: ListingRange,
   warn: (problem: string) => void,
 ): AsyncGenerator<StoredObject> {
+  const { enough = Number.POSITIVE_INFINITY } = range;
   const found = new Map<string, StoredObject>();
   for await (const { Contents = [] } of livePages(session, prefix, range)) {
     for (const row of Contents) {
       const object = storedObject(session, row);
-      if (object) found.set(object.key, object);
+      if (object && isInRange(object.key, prefix, range)) found.set(object.key, object);
     }
+    if (found.size >= enough) return yield* inOrder(found, prefix, range);
     if (isPastEnd(session, Contents, range)) break;
   }
   if (session.isSeaweedFs) await addLatestVersions(versions(session, prefix, range), found, warn);
