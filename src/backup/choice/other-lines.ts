@@ -16,6 +16,7 @@ import {
   type Line,
   lineOf,
   nameOf,
+  onlyLookAlike,
   parentElsewhere,
   sourcesOf,
   unprunedBy,
@@ -77,6 +78,11 @@ const afterGuess =
 function aboutOtherName(graph: Graph, own: Line): OtherLines {
   if (own.backups.length > 1) return {};
   const [alias] = aliasesOf(graph, own);
+  if (alias !== undefined && onlyLookAlike(graph, own, alias)) {
+    return {
+      remark: `The backups under --cluster=${nameOf(alias)} have the same cluster ID and addresses. They may be this cluster's, or another's with equal settings.`,
+    };
+  }
   if (alias !== undefined)
     return { remark: `This cluster also has backups here under --cluster=${nameOf(alias)}.` };
   const parent = parentElsewhere(graph, own);

@@ -20,6 +20,7 @@ import {
   lastMsOf,
   lineOf,
   nameOf,
+  onlyLookAlike,
   overlap,
   revisionOf,
   type StoredState,
@@ -71,9 +72,12 @@ function newerUnderOtherNames(graph: Graph, newest: StoredState): string[] {
     const mayBeCopy = !overlap(own.addressHashes, line.addressHashes);
     if (revision <= revisionOf(newest) || (mayBeCopy && lastMsOf(line) < endMsOf(newest)))
       return [];
-    const who = mayBeCopy ? "This cluster, or a copy of its disk," : "This cluster";
     const name = nameOf(line);
-    return `${who} has newer data under the name ${name} (revision ${revision}, ${utcText(lastMsOf(line))}). To restore that, set --cluster=${name}.`;
+    const end = `revision ${revision}, ${utcText(lastMsOf(line))}`;
+    if (onlyLookAlike(graph, own, line))
+      return `The name ${name} has a higher revision (${end}), with the same cluster ID and addresses. That data may be another cluster's, because equal settings give both. It matters only if you have saved this cluster with --cluster=${name}.`;
+    const who = mayBeCopy ? "This cluster, or a copy of its disk," : "This cluster";
+    return `${who} has newer data under the name ${name} (${end}). To restore that, set --cluster=${name}.`;
   });
 }
 

@@ -4,6 +4,7 @@ export * from "./default-schedule.ts";
 export * from "./epoch-order.ts";
 export * from "./graph.ts";
 export * from "./heads.ts";
+export { onlyLookAlike } from "./inferred/edges.ts";
 export { lineOfLineage } from "./inferred/lines.ts";
 export * from "./invariants.ts";
 export * from "./kinship.ts";

@@ -57,7 +57,11 @@ for (const [what, writer] of Object.entries({ "an ID": original, etcd: withoutId
     await bucket.save(writer, 10);
     assert.equal((await bucket.newest()).warning, undefined);
     await bucket.save({ ...writer, prefix: elsewhere }, 20);
-    assert.match((await bucket.newest()).warning ?? "", /revision 20.* --cluster=dr\/orders/);
+    const { warning = "" } = await bucket.newest();
+    assert.match(warning, /revision 20.* --cluster=dr\/orders/);
+    // Another etcd from the same configuration looks the same.
+    assert.equal(/may be another cluster's/.test(warning), writer === withoutId);
+    assert.equal(/This cluster has|To restore/.test(warning), writer === original);
   });
 }
 

@@ -13,7 +13,7 @@ import type { HistoryRecord } from "../../archive/index.ts";
 import { areOneFamily } from "../lines.ts";
 import { nearestParent, startsIn } from "../starts.ts";
 import { beganEmpty, clusterIdOf, overlap } from "../states.ts";
-import type { Edge, Line, StoredState } from "../types.ts";
+import type { Edge, Graph, Line, StoredState } from "../types.ts";
 
 /** `lines` are those of one folder, in order. */
 export function inferredWithin(lines: readonly Line[]): Edge[] {
@@ -51,7 +51,7 @@ function likelyParents(line: Line, earlier: readonly Line[]): Line[] {
   return isFromEtcd ? earlier.filter((it) => it.ids.length === 0 && areOneFamily(it, line)) : [];
 }
 
-/** Without an ID, the same cluster ID at the same addresses stands for the same cluster. */
+/** Without an ID, the same cluster ID at the same addresses suggests the same cluster. */
 export const inferredContinuations = (sources: readonly Line[], targets: readonly Line[]): Edge[] =>
   sources.flatMap((from) =>
     targets
@@ -59,6 +59,18 @@ export const inferredContinuations = (sources: readonly Line[], targets: readonl
       .filter((to) => looksAlike(from.newest, to.newest))
       .map((to): Edge => ({ kind: "continued", from, to, start: to.states[0], isInferred: true })),
   );
+
+/**
+ * Whether only an equal cluster ID and equal addresses link two lines. Clusters that were set up
+ * from one configuration have those in common too.
+ */
+export const onlyLookAlike = ({ edges }: Graph, a: Line, b: Line): boolean =>
+  edges
+    .filter(
+      ({ kind, from, to }) =>
+        kind === "continued" && [a, b].every((it) => it === from || it === to),
+    )
+    .every(({ isInferred }) => isInferred);
 
 export const looksAlike = (a: StoredState | HistoryRecord, b: StoredState): boolean =>
   clusterIdOf(a) === clusterIdOf(b) && overlap(a.origin?.places ?? [], b.origin?.places ?? []);
