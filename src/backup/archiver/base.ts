@@ -12,7 +12,7 @@ import type { ArchivedHistory } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { parseJobReport, reportBytesMax } from "../report.ts";
-import { isOwnedBy } from "../retention/archive-retention.ts";
+import { isOwnedBy } from "../retention/own.ts";
 import type { Manifest } from "../types.ts";
 
 /** What a restore of the newest state would have to do. */

@@ -73,11 +73,19 @@ export const targetsOf = ({ edges }: Graph, line: Line, kind: Edge["kind"]): Lin
   );
 
 /**
- * The lines that `line` has replaced, and whose backups its retention may delete. A replaced line
- * that has stored again is left out, because its cluster is alive.
+ * These lines, and then those that they have replaced, directly or through others. Retention may
+ * delete the backups of all of them. A replaced line that has stored again is left out, because its
+ * cluster is alive.
  */
-export const replacedBy = (graph: Graph, line: Line): Line[] =>
-  sourcesOf(graph, line, "replaced").filter((it) => !hasStoredSince(it, line));
+export function withReplaced(graph: Graph, lines: readonly Line[]): Line[] {
+  const found = new Set(lines);
+  // A set's iterator also visits what is added meanwhile.
+  for (const later of found) {
+    for (const earlier of sourcesOf(graph, later, "replaced"))
+      if (!found.has(earlier) && !hasStoredSince(earlier, later)) found.add(earlier);
+  }
+  return [...found];
+}
 
 /** The other lines with the data ID of `line`. */
 export const forksOf = (graph: Graph, line: Line): Line[] => [
@@ -111,15 +119,22 @@ export const aliasesOf = ({ edges }: Graph, line: Line): Line[] =>
   );
 
 /**
- * The lines of finished drills: each began after `line` and ended while `line` kept writing, and
- * has only log without a base. The user has deleted its backups, or it never had any.
+ * Whether the line has only log without a base, which restores nothing. The user has deleted its
+ * backups, or it never had any. A damaged base counts as a base, because the user may repair it.
+ */
+export const hasOnlyLog = ({ backups, histories }: Line): boolean =>
+  backups.length === 0 &&
+  histories.every(({ bases, hasDamagedBase }) => bases.length === 0 && !hasDamagedBase);
+
+/**
+ * The lines of finished drills that have only log: each began after `line`, and ended while `line`
+ * kept writing.
  */
 export const abandonedBeside = ({ lines }: Graph, line: Line): Line[] =>
   lines.filter(
     (other) =>
       other.since > line.since &&
-      other.backups.length === 0 &&
-      other.histories.every(({ bases, hasDamagedBase }) => bases.length === 0 && !hasDamagedBase) &&
+      hasOnlyLog(other) &&
       hasStoredSince(line, other) &&
       lastMsOf(other) < lastMsOf(line),
   );

@@ -12,7 +12,7 @@ import { type ArchivedHistory, manifestsOf } from "../archive/index.ts";
 import { ancestorsMax, newestFirst } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
 import { defaultCommandOf } from "./default-schedule.ts";
-import { continuesInPlaceOf, lineOf, restoresOf, sourcesOf } from "./graph.ts";
+import { continuesInPlaceOf, lineOf, restoresOf, withReplaced } from "./graph.ts";
 import { linkedLineages, splitsIn } from "./inferred/families.ts";
 import { hasStoredSince } from "./lines.ts";
 import type { Graph, Labels, Line, StoredState } from "./types.ts";
@@ -123,7 +123,7 @@ export function historiesOfFamily(
 /** The backups that no retention of this backup's cluster will delete, whatever its schedule and rules. */
 export function unprunedBy(graph: Graph, backup: Manifest): ReadonlySet<Manifest> {
   const own = lineOf(graph, backup);
-  const replaced = sourcesOf(graph, own, "replaced");
+  const replaced = withReplaced(graph, [own]);
   const family = familyOf(graph, backup);
   const stays = (line: Line, { lineage, origin }: Manifest): boolean => {
     // Another program may save the running cluster under its own lineage, and prune that.

@@ -16,10 +16,10 @@ import {
   lineOfLineage,
   linesOfFamily,
   overlap,
-  replacedBy,
   type StoredState,
   sourcesOf,
   unique,
+  withReplaced,
 } from "../graph/index.ts";
 import type { LineRecord } from "../types.ts";
 import type { Beginning } from "./classify.ts";
@@ -29,8 +29,12 @@ export interface OwnLine extends Labels {
   readonly line: LineRecord;
 }
 
-/** A manifest must fit into a Job's report. */
-const replacedMax = 16;
+/**
+ * A record names the newest replaced lines, and their records name the older ones. With a restore
+ * every night, a monthly rule keeps two lines and deletes the 30 between them. The later of the two
+ * must then still name the earlier.
+ */
+const replacedMax = 40;
 
 /** Every object repeats the record of its line, so that retention cannot delete the evidence. */
 export function continuedRecord(graph: Graph, own: RunningCluster, line: Line): OwnLine {
@@ -149,7 +153,7 @@ function replacedByRestore(
   const labelled = labelledLines(graph, own)
     .slice(-1)
     .filter((it) => ranAtSameAddress(graph, own, it) && isMeantToReplace(own, parent, it));
-  return [...relatives, ...labelled].flatMap((it) => [it, ...replacedBy(graph, it)]);
+  return withReplaced(graph, [...relatives, ...labelled]);
 }
 
 /** The parent, and then the lines that share an ancestor with the cluster, newest first. */
@@ -197,12 +201,14 @@ function recordOf(graph: Graph, own: RunningCluster, relations: Relations): OwnL
   const stored = graph.lines.map(({ id }) => id);
   const named = graph.lines.flatMap((it) => [it.record?.parent, ...replacedIds(graph, it)]);
   const taken = unique([...stored, ...named]);
+  const newestFirst = graph.lines.filter((it) => replaced.includes(it)).reverse();
   // These IDs name no stored line. They are kept so that a replaced cluster is recognised if it
-  // returns.
-  const remembered = replaced
+  // returns, and because a second storage may still have its backups.
+  const remembered = newestFirst
     .flatMap((it) => [...it.ids, ...replacedIds(graph, it)])
     .filter((it) => !stored.includes(it));
-  const replaces = unique([...replaced.map(({ id }) => id), ...remembered]).slice(0, replacedMax);
+  const ids = unique([...newestFirst.map(({ id }) => id), ...remembered]);
+  const replaces = ids.slice(0, replacedMax);
   // The cluster ID is part of the name, because a second storage may keep lines that this one has
   // deleted. With the lineage alone, two clusters could have the same line ID there.
   const stem = own.identity?.id ?? lineOfLineage(`${labels.lineage} ${own.clusterID}`);

@@ -19,7 +19,7 @@ import { readBackup, readCatalog, type StoredBackup } from "../catalog/catalog.t
 import { isOf } from "../errors.ts";
 import { type Graph, graphOf, historiesOfFamily, type Labels } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
-import type { Destination, Manifest } from "../types.ts";
+import type { Destination } from "../types.ts";
 import { nowWithoutJumpMs } from "./age.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "./expiry.ts";
 import { abandonedLogs, type OwnLineHint, ownStates } from "./own.ts";
@@ -31,10 +31,6 @@ export interface ArchiveScope extends Labels, Pick<ExpiryRules, "windowMs" | "lo
   /** `<namespace>/<name>`. An archiver without a schedule owns only its log and its extra bases. */
   readonly schedule: string | undefined;
 }
-
-/** Whether the retention of this schedule, and no other, deletes the backup. */
-export const isOwnedBy = (owner: string | undefined, { schedule, archive }: Manifest): boolean =>
-  schedule === owner && (schedule !== undefined || archive?.extra === true);
 
 /** Most objects of the archive that one run deletes. The next run continues. */
 const deletionsMax = 20_000;
@@ -109,15 +105,16 @@ export class ArchiveRetention {
     const left = before.backups.filter(({ key }) => !deleted.has(key));
     const after = await readArchive({ destination: this.#destination, prefix }, left);
     const graph = graphOf({ prefix, contents: after });
+    const abandoned = abandonedLogs(graph, this.#scope, this.#nowMs);
     /** The contents with only the histories that this run may expire. */
     const contents = this.#ownContents(graph);
     const rules = this.#rulesFor(contents);
-    const abandoned = abandonedLogs(graph, this.#scope).filter(
-      (it) => !contents.histories.includes(it),
-    );
+    // The age of an abandoned log is decided already, so the clock alone counts for it.
+    const ofAbandoned = { ...rules, nowMs: this.#nowMs, windowMs: graceMs };
+    const others = contents.histories.filter((it) => !abandoned.includes(it));
     const expired = [
-      ...expiredKeys(contents, prefix, rules),
-      ...expiredKeys({ ...after, histories: abandoned }, prefix, { ...rules, windowMs: graceMs }),
+      ...expiredKeys({ ...contents, histories: others }, prefix, rules),
+      ...expiredKeys({ ...after, histories: abandoned }, prefix, ofAbandoned),
     ];
     let budget = deletionsMax;
     for (const keys of expired) {

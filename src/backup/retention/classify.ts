@@ -15,8 +15,8 @@ import {
 import { evidenceOfSplits, familyOf, type Graph } from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
-import { type ArchiveScope, isOwnedBy } from "./archive-retention.ts";
-import { type OwnLineHint, ownStates } from "./own.ts";
+import type { ArchiveScope } from "./archive-retention.ts";
+import { claimMs, isOwnedBy, type OwnLineHint, ownStates } from "./own.ts";
 
 /** Which artifacts a schedule's retention is about. */
 export interface PruneScope extends ArchiveScope, OwnLineHint {}
@@ -31,12 +31,6 @@ interface ClassifiedBackups {
   /** The first unreadable or damaged backup, as a message for the user. */
   readonly problem: string | undefined;
 }
-
-/**
- * A run writes the key claim KEY.storing.json while it stores a backup. One that is older than this
- * belongs to a dead run.
- */
-const claimMs = 7 * 86_400_000;
 
 export function classifyBackups(graph: Graph, scope: PruneScope, nowMs: number): ClassifiedBackups {
   const backups = graph.own.contents.backups.filter(({ key }) => parseArtifactKey(key));

@@ -8,17 +8,20 @@
  */
 
 import type { ArchivedHistory } from "../archive/index.ts";
+import type { StoredBackup } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
-  abandonedBeside,
   beginMsOf,
   forksOf,
   type Graph,
+  hasOnlyLog,
+  hasStoredSince,
   type Line,
   lastMsOf,
   overlap,
-  replacedBy,
   type StoredState,
+  targetsOf,
+  withReplaced,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import { nowWithoutJumpMs } from "./age.ts";
@@ -38,7 +41,7 @@ export interface OwnLineHint {
   readonly newBackupKey?: string | undefined;
 }
 
-type Run = OwnLineHint & { readonly lineage: string };
+type Run = OwnLineHint & { readonly lineage: string; readonly schedule: string | undefined };
 
 /**
  * Within this time, a cluster that only seemed replaced or moved stores again, or its user notices
@@ -46,6 +49,11 @@ type Run = OwnLineHint & { readonly lineage: string };
  */
 const graceMs = 7 * 86_400_000;
 const dayMs = 86_400_000;
+/**
+ * A run writes the key claim KEY.storing.json while it stores a backup. One that is older than this
+ * belongs to a dead run.
+ */
+export const claimMs = 7 * dayMs;
 /**
  * Bounds the spared backups, because a Job that reaches its member on loopback may have a new host
  * name at each run.
@@ -84,12 +92,14 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
   const goesByLabels = own === undefined ? !hasLineHint(run) : own.isInferred;
   if (goesByLabels) return new Set(graph.lines.flatMap((it) => (it.isInferred ? it.states : [])));
   if (own === undefined) return new Set();
-  const lines = [own, ...replacedBy(graph, own)];
-  const presentMs = nowWithoutJumpMs(own.states.map(beginMsOf), nowMs, graceMs);
-  const isInGrace = (backup: Manifest): boolean =>
-    presentMs - Math.max(beginMsOf(backup), own.since) < graceMs;
+  const lines = withReplaced(graph, [own]);
   const states = new Set(lines.flatMap((it) => it.states));
   for (const line of lines) {
+    const sinceMs = line === own ? own.since : replacedMsOf(graph, line, lines);
+    const later = lines.filter(({ since }) => since >= sinceMs);
+    const presentMs = presentMsOf(later, run, nowMs, graceMs);
+    const isInGrace = (backup: Manifest): boolean =>
+      presentMs - Math.max(beginMsOf(backup), sinceMs) < graceMs;
     const forks = forksOf(graph, line).filter((it) => !lines.includes(it));
     const spared = [...lastBackups(line, own).filter(isInGrace), ...sharedWithForks(line, forks)];
     for (const backup of spared) states.delete(backup);
@@ -98,18 +108,55 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
 }
 
 /**
- * The log of a drill whose backups the user has deleted. It restores nothing, and its schedule has no run left
- * to expire it. The run's own cluster must have outlived it by a day.
+ * When the first of `lines` took the place of `line`. Later restores do not begin its week again,
+ * because a cluster that is restored every night would then keep a backup of each night for ever.
  */
-export function abandonedLogs(graph: Graph, run: Run): ArchivedHistory[] {
-  const own = lineOfRun(graph, run);
-  // A backup without a readable manifest may be its base.
-  const isUnclear = graph.own.contents.backups.some(
-    ({ kind }) => kind === "unknown" || kind === "storing",
+function replacedMsOf(graph: Graph, line: Line, lines: readonly Line[]): number {
+  const successors = targetsOf(graph, line, "replaced").filter(
+    (it) => lines.includes(it) && !hasStoredSince(line, it),
   );
-  if (own === undefined || isUnclear) return [];
-  return abandonedBeside(graph, own)
-    .filter((it) => it.record !== undefined && lastMsOf(it) + dayMs < lastMsOf(own))
+  return Math.min(...successors.map(({ since }) => since));
+}
+
+/**
+ * The present without a clock's jump, as the backups of the run's schedule in these lines show it.
+ * The start of a history and a backup by hand do not count. They never expire, so the step after
+ * them would grow for ever, and would always pass for a jump.
+ */
+function presentMsOf(lines: readonly Line[], run: Run, nowMs: number, spanMs: number): number {
+  const backups = lines.flatMap((it) => it.backups).filter((it) => isOwnedBy(run.schedule, it));
+  const dated = backups.length > 0 ? backups : lines.map(({ newest }) => newest);
+  return nowWithoutJumpMs(dated.map(beginMsOf), nowMs, spanMs);
+}
+
+/** Whether the retention of this schedule, and no other, deletes the backup. */
+export const isOwnedBy = (owner: string | undefined, { schedule, archive }: Manifest): boolean =>
+  schedule === owner && (schedule !== undefined || archive?.extra === true);
+
+/**
+ * The logs of other clusters that have no backup left. Such a log restores nothing, and its schedule
+ * may have no run left to expire it.
+ *
+ * The log must have ended a day ago. A cluster that is alive stores a segment every few minutes,
+ * even if it is idle, and its archiver takes a new base. The run's own cluster, with those that it
+ * has replaced, must be a day old too. Otherwise nothing shows whether its clock has jumped.
+ */
+export function abandonedLogs(graph: Graph, run: Run, nowMs: number): ArchivedHistory[] {
+  const own = lineOfRun(graph, run);
+  if (own === undefined) return [];
+  const lines = withReplaced(graph, [own]);
+  const presentMs = presentMsOf(lines, run, nowMs, dayMs);
+  const isDayAgo = (ms: number): boolean => ms + dayMs < presentMs;
+  const mayBeBase = (backup: StoredBackup): boolean =>
+    backup.kind === "unknown" ||
+    (backup.kind === "storing" && presentMs - backup.sinceMs <= claimMs);
+  if (graph.own.contents.backups.some(mayBeBase) || !lines.some(({ since }) => isDayAgo(since)))
+    return [];
+  // A clock that is behind dates a new log in the past, but cannot lower its sequence.
+  const hasEnded = (line: Line): boolean =>
+    isDayAgo(Math.max(lastMsOf(line), sequenceOf(line.newest)));
+  return graph.lines
+    .filter((it) => it !== own && hasOnlyLog(it) && hasEnded(it))
     .flatMap(({ histories }) => histories);
 }
 

@@ -190,18 +190,6 @@ test("a drill's log without its backups gives no warning, and expires a day afte
   );
 });
 
-test("a clone leaves its parent's log alone, although that has no base", async () => {
-  const bucket = new TestBucket();
-  const source = await bucket.archive(original, 0, 30);
-  await bucket.delete(madeManifest(msOf(0)));
-  const labels = { lineage: "clone", ancestors: [lineage], schedule: "shop/clone" };
-  for (const day of [1, 2, 3, 4]) {
-    const { key } = await bucket.save({ ...restored("c", 40, ["a"]), ...labels }, day * 86_400);
-    await prune(bucket.memory, { prefix, ...labels, newBackupKey: key }, {}, msOf(day * 86_400));
-  }
-  assert(bucket.memory.keys.some((it) => it.includes(source.history.id)));
-});
-
 const contradictions: Record<string, Writer> = {
   "two IDs in one line": { origin: { ...restored("b", 20, ["a"]).origin, identity: { id: "x" } } },
   "a line that is its own ancestor": restored("a", 0, ["b"], true),

@@ -41,7 +41,7 @@ const from = (parent: string) => ({ identity: { id: "c", parents: [parent], pare
 
 test("a second restore in place replaces its parent and its sibling, and not the drill", async () => {
   const { kind, parent, replaces } = await recordFor(from("a"));
-  assert.deepEqual([kind, parent, replaces], ["Restored", "a", ["a", "b"]]);
+  assert.deepEqual([kind, parent, replaces], ["Restored", "a", ["b", "a"]]);
 });
 
 for (const [what, change, expected] of [
