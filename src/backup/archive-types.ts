@@ -95,8 +95,9 @@ export interface ArchiverStatus {
   /** Why no proof runs. */
   readonly unproven?: "NoDrill" | "NoPrivateKey";
   /**
-   * Set while a new base, merging or expiry keeps failing, while clocks disagree, and while a plain
-   * restore would not give this cluster's newest state. The log is still archived.
+   * Set while a new base, merging or expiry keeps failing, while clocks disagree, while a needed
+   * record is in a cold tier, and while a plain restore would not give this cluster's newest state.
+   * The log is still archived.
    */
   readonly upkeepProblem?: string;
   readonly successor?: Successor;

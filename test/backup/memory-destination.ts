@@ -26,6 +26,8 @@ export class MemoryDestination implements Destination {
   readonly objects = new Map<string, Kept>();
   /** Deleted objects, if `isVersioned`. */
   readonly hidden = new Map<string, Kept>();
+  /** The keys that a lifecycle rule has moved to an offline tier. */
+  readonly cold = new Set<string>();
   isVersioned = false;
   /** Like a bucket's retention policy: younger objects cannot be deleted. */
   keepsMs = 0;
@@ -65,6 +67,7 @@ export class MemoryDestination implements Destination {
     maxBytes: number,
     version?: string,
   ): Promise<Uint8Array | undefined> {
+    if (this.cold.has(key)) throw new BackupError("ArtifactArchived", `${key} is archived`);
     const bytes = (version ? this.hidden : this.objects).get(key)?.bytes;
     if (bytes !== undefined && bytes.byteLength > maxBytes) throw tooLarge(key, maxBytes);
     return bytes;

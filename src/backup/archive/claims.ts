@@ -7,7 +7,8 @@ import { cachedReads } from "../catalog/record-cache.ts";
 import { absentOr, count, type Shape, text, wrongField } from "../catalog/shapes.ts";
 import { shortHash } from "../object-keys.ts";
 import { offer } from "../storage/first-writer.ts";
-import type { Destination } from "../types.ts";
+import type { Destination, StoredObject } from "../types.ts";
+import { unlessCold } from "./cold.ts";
 import { encodeJson, readFields } from "./history-record.ts";
 
 /** A storage as one side of a pair sees it. The names are `<namespace>/<name>`. */
@@ -36,12 +37,15 @@ export interface EpochClaim {
 
 export interface StoredClaim {
   readonly number: number;
-  /** Undefined if the object is damaged, or of a newer format. */
+  readonly key: string;
+  /** Undefined if the object is cold, damaged, or of a newer format. */
   readonly claim: EpochClaim | undefined;
+  readonly isCold: boolean;
   /** By the storage's clock. */
   readonly storedMs: number;
 }
 
+const readsAtATime = 16;
 const format = "quoin-pair-turn/v1";
 const shape: Shape = {
   side: text,
@@ -55,32 +59,40 @@ const shape: Shape = {
 };
 
 /** No namespace has an underscore in its name, so no release mistakes this folder for a cluster's. */
-const folderOf = ({ side, otherSide }: PairStore): string =>
+export const claimsFolder = ({ side, otherSide }: PairStore): string =>
   `_pairs/${[side, otherSide].sort().join("/")}/`;
 
 const keyOf = (pair: PairStore, number: number): string =>
-  `${folderOf(pair)}turn-${String(number).padStart(10, "0")}.json`;
+  `${claimsFolder(pair)}turn-${String(number).padStart(10, "0")}.json`;
 
-/** The oldest first. One listing, and a read of each claim that this process has not seen. */
+/**
+ * The oldest first. One listing, and a read of each claim that this process has not seen. A cold
+ * one is tried again, because its retrieval does not show in the listing.
+ */
 export async function readClaims(pair: PairStore): Promise<StoredClaim[]> {
   const { destination } = pair;
-  const objects = await Array.fromAsync(destination.list(folderOf(pair)));
+  const objects = await Array.fromAsync(destination.list(claimsFolder(pair)));
   const keys = new Set(objects.map(({ key }) => key));
-  const cached = cachedReads<Record<string, unknown>>(destination, folderOf(pair), keys);
-  const claims: StoredClaim[] = [];
-  for (const object of objects) {
-    const [, digits] = /\/turn-(\d{10})\.json$/.exec(object.key) ?? [];
-    if (digits === undefined) continue;
-    const fields = await cached(object, () => readFields(destination, object.key));
-    if (fields === undefined) continue;
+  const cached = cachedReads<Record<string, unknown>>(destination, claimsFolder(pair), keys);
+  const read = async (object: StoredObject): Promise<StoredClaim[]> => {
+    const { key, modifiedMs: storedMs } = object;
+    const [, digits] = /\/turn-(\d{10})\.json$/.exec(key) ?? [];
+    if (digits === undefined) return [];
+    const fields = await unlessCold(cached(object, () => readFields(destination, key)));
+    if (fields === undefined) return [];
+    const isCold = fields === "Cold";
     const isValid =
+      !isCold &&
       fields["format"] === format &&
       wrongField(fields, shape) === undefined &&
       (fields["side"] === pair.side || fields["side"] === pair.otherSide);
     const claim = isValid ? (fields as unknown as EpochClaim) : undefined;
-    claims.push({ number: Number(digits), claim, storedMs: object.modifiedMs });
-  }
-  return claims;
+    return [{ number: Number(digits), key, claim, isCold, storedMs }];
+  };
+  const claims: StoredClaim[][] = [];
+  while (objects.length > 0)
+    claims.push(...(await Promise.all(objects.splice(0, readsAtATime).map(read))));
+  return claims.flat();
 }
 
 /** The first writer wins. Only a later read tells who that was. */
@@ -90,6 +102,6 @@ export const offerClaim = (pair: PairStore, number: number, claim: EpochClaim): 
 /** Rejects unless this side may write claims. It leaves one object for each side. */
 export const probeClaims = (pair: PairStore): Promise<void> =>
   pair.destination.writeSmall(
-    `${folderOf(pair)}probe-${shortHash(pair.side)}.json`,
+    `${claimsFolder(pair)}probe-${shortHash(pair.side)}.json`,
     encodeJson({ side: pair.side }),
   );

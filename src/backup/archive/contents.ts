@@ -16,7 +16,8 @@ import {
 } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import { cachedReads } from "../catalog/record-cache.ts";
-import type { Manifest } from "../types.ts";
+import type { Manifest, StoredObject } from "../types.ts";
+import { unlessCold } from "./cold.ts";
 import {
   type FoundHistory,
   type HistoryOwner,
@@ -62,7 +63,7 @@ export interface ArchiveStretch {
 }
 
 export interface ArchivedHistory extends HistoryLog {
-  /** Absent if it is lost or damaged. The history can then be restored, but not continued. */
+  /** Absent if it is lost, damaged or cold. The history can then be restored, but not continued. */
   readonly record?: HistoryRecord;
   /** The undamaged ones, oldest first. That includes those that the log does not reach. */
   readonly bases: readonly ArchiveBase[];
@@ -100,6 +101,8 @@ export interface ArchiveContents {
   readonly backups: readonly StoredBackup[];
   /** The records of histories that only a newer Quoin can read. */
   readonly newer: readonly { readonly key: string; readonly format: string }[];
+  /** The records in a cold tier, by the ID of their history. Only a base can stand in for one. */
+  readonly coldRecords?: ReadonlyMap<string, StoredObject>;
 }
 
 /** One listing of the archive, and one read for each new history. Reads the backups too, unless they are given. */
@@ -120,15 +123,18 @@ export async function contentsOfListing(
   const withManifest = backups.filter(hasManifest);
   const histories: ArchivedHistory[] = [];
   const newer: ArchiveContents["newer"][number][] = [];
+  const coldRecords = new Map<string, StoredObject>();
   const listed = new Set([...listing.values()].flatMap(({ record }) => record?.key ?? []));
-  const cached = cachedReads<FoundHistory>(
+  const cached = cachedReads<FoundHistory | "Cold">(
     place.destination,
     historiesPrefix(place.prefix),
     listed,
   );
   for (const [id, objects] of listing) {
-    const record =
-      objects.record && (await cached(objects.record, () => readHistoryRecord(place, id)));
+    const read = () => unlessCold(readHistoryRecord(place, id));
+    const found = objects.record && (await cached(objects.record, read));
+    if (objects.record && found === "Cold") coldRecords.set(id, objects.record);
+    const record = found === "Cold" ? undefined : found;
     if (record !== undefined && "newerFormat" in record) {
       newer.push({ key: historyKey(place.prefix, id), format: record.newerFormat });
       continue;
@@ -147,11 +153,11 @@ export async function contentsOfListing(
     });
   }
   histories.sort((a, b) => sequenceOf(a) - sequenceOf(b) || a.id.localeCompare(b.id));
-  return { histories, backups, newer };
+  return { histories, backups, newer, ...(coldRecords.size > 0 && { coldRecords }) };
 }
 
 /**
- * Takes the owner from a base, if the history's record is lost or damaged.
+ * Takes the owner from a base, if the history's record is lost, damaged or cold.
  * Otherwise the loss of that one small object would make the whole log unusable.
  */
 function ownerByBase(id: string, base: Manifest): HistoryOwner {

@@ -9,6 +9,7 @@ import { absentOr, count, is, type Shape, text, wrongField } from "../catalog/sh
 import { archivePrefix } from "../object-keys.ts";
 import { offer } from "../storage/first-writer.ts";
 import type { StoredObject } from "../types.ts";
+import { unlessCold } from "./cold.ts";
 import { encodeJson, readFields } from "./history-record.ts";
 import type { ArchivePlace } from "./names.ts";
 
@@ -17,10 +18,12 @@ export type HandoverStep = "ready" | "outcome";
 
 export interface HandoverNote {
   /**
-   * Damaged is never stored. It stands for an object that cannot be read, and so may have any of
-   * the others.
+   * Damaged and Cold are never stored. They stand for an object that cannot be read, and so may
+   * have any of the others. Only the readers of all outcomes give Cold.
    */
-  readonly says: "Ready" | "Taken" | "Voided" | "Damaged";
+  readonly says: "Ready" | "Taken" | "Voided" | "Damaged" | "Cold";
+  /** With Cold, the object that could not be read. */
+  readonly object?: StoredObject;
   /** The entry of the source's log that the standby has answered, and the revision there. */
   readonly history?: string;
   readonly index?: number;
@@ -55,13 +58,14 @@ const shape: Shape = {
 /** How many outcomes are read at once. Outside a pair, only that many of the last ones count. */
 const outcomesMax = 16;
 
-const folderOf = (prefix: string): string => `${archivePrefix(prefix)}handovers/`;
+export const handoversFolder = (prefix: string): string => `${archivePrefix(prefix)}handovers/`;
 const keyOf = (prefix: string, id: string, step: HandoverStep): string =>
-  `${folderOf(prefix)}${id}.${step}.json`;
+  `${handoversFolder(prefix)}${id}.${step}.json`;
 
 export const isClosed = (state: quoinpb.Handover | undefined): boolean =>
   state?.phase === quoinpb.HandoverPhase.CLOSED;
 
+/** Rejects with ArtifactArchived if the object is cold. */
 export async function readHandover(
   { destination, prefix }: ArchivePlace,
   id: string,
@@ -100,7 +104,7 @@ type HandoverObject = StoredObject & { readonly id: string };
 
 /** The newest first. */
 async function objectsOf(place: ArchivePlace, step: HandoverStep): Promise<HandoverObject[]> {
-  const folder = folderOf(place.prefix);
+  const folder = handoversFolder(place.prefix);
   const objects = await Array.fromAsync(place.destination.list(folder));
   const pattern = new RegExp(`^([\\w.-]+)\\.${step}\\.json$`);
   return objects
@@ -129,9 +133,12 @@ export async function nextOutcomeNumber(sides: readonly ArchivePlace[]): Promise
 export async function readOutcomes(place: ArchivePlace): Promise<Map<string, HandoverNote>> {
   const listed = await objectsOf(place, "outcome");
   const keys = new Set(listed.map(({ key }) => key));
-  const cached = cachedReads<HandoverNote>(place.destination, folderOf(place.prefix), keys);
+  const cached = cachedReads<HandoverNote>(place.destination, handoversFolder(place.prefix), keys);
   const read = async (object: HandoverObject): Promise<[string, HandoverNote][]> => {
-    const outcome = await cached(object, () => readHandover(place, object.id, "outcome"));
+    const outcome = await unlessCold(
+      cached(object, () => readHandover(place, object.id, "outcome")),
+    );
+    if (outcome === "Cold") return [[object.id, { says: "Cold", object }]];
     return outcome ? [[object.id, outcome]] : [];
   };
   const found: [string, HandoverNote][][] = [];
@@ -140,26 +147,27 @@ export async function readOutcomes(place: ArchivePlace): Promise<Map<string, Han
   return new Map(found.flat());
 }
 
-/** The last handovers of a name that a standby has taken. */
+/** The last handovers of a name that a standby has taken. A restore warns of cold ones (../look-up/relatives.ts). */
 export async function lastTakeovers(place: ArchivePlace): Promise<HandoverNote[]> {
   const ids = await idsWith(place, "outcome");
   const outcomes = await Promise.all(
-    ids.slice(0, outcomesMax).map((id) => readHandover(place, id, "outcome")),
+    ids.slice(0, outcomesMax).map((id) => unlessCold(readHandover(place, id, "outcome"))),
   );
-  return outcomes.flatMap((it) => (it?.says === "Taken" ? it : []));
+  return outcomes.flatMap((it) => (it !== "Cold" && it?.says === "Taken" ? it : []));
 }
 
 /**
- * All takeovers from one side of a pair. A damaged outcome may be one by `other`.
+ * All takeovers from one side of a pair. A damaged or cold outcome may be one by `other`.
  * It names no history, so it ends no cluster.
  */
 export async function pairTakeovers(place: ArchivePlace, other: string): Promise<HandoverNote[]> {
   const read = async (id: string, outcome: HandoverNote): Promise<HandoverNote[]> => {
-    if (outcome.says !== "Damaged") return outcome.says === "Taken" ? [outcome] : [];
+    if (!isUnreadable(outcome)) return outcome.says === "Taken" ? [outcome] : [];
     const [, digits] = /^(?:promoted|chosen)-(\d+)$/.exec(id) ?? [];
     if (digits !== undefined) return [{ ...outcome, standby: other, turn: Number(digits) }];
-    const ready = await readHandover(place, id, "ready");
-    return ready ? [{ ...outcome, standby: other, revision: ready.revision ?? 0 }] : [];
+    const ready = await unlessCold(readHandover(place, id, "ready"));
+    if (ready === undefined) return [];
+    return [{ ...outcome, standby: other, revision: ready === "Cold" ? 0 : (ready.revision ?? 0) }];
   };
   const notes: HandoverNote[] = [];
   for (const [id, outcome] of await readOutcomes(place)) notes.push(...(await read(id, outcome)));
@@ -171,6 +179,9 @@ export async function pairTakeovers(place: ArchivePlace, other: string): Promise
  * choice of a side.
  */
 export const hasClosedSource = ({ folder }: HandoverNote): boolean => folder !== undefined;
+
+export const isUnreadable = ({ says }: HandoverNote): boolean =>
+  says === "Damaged" || says === "Cold";
 
 /** Who has taken over, for a message. */
 export const takerOf = ({ standby }: HandoverNote): string =>

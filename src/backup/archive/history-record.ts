@@ -22,7 +22,7 @@ import {
   wrongField,
 } from "../catalog/shapes.ts";
 import { isOf } from "../errors.ts";
-import type { Lock, Manifest } from "../types.ts";
+import type { Lock, Manifest, StoredObject } from "../types.ts";
 import { positionShape } from "./frames.ts";
 import {
   type ArchivePlace,
@@ -74,9 +74,21 @@ export async function beginHistory(
 }
 
 /** One small listing, to see whether a history has begun. */
-export async function historyIds({ destination, prefix }: ArchivePlace): Promise<string[]> {
-  const objects = await Array.fromAsync(destination.list(historiesPrefix(prefix)));
-  return objects.flatMap(({ key }) => historyOfKey(prefix, key) ?? []);
+export const historyIds = async (place: ArchivePlace): Promise<string[]> => [
+  ...(await listHistories(place)).keys(),
+];
+
+/** The objects of the records, by the ID of their history. */
+export async function listHistories({
+  destination,
+  prefix,
+}: ArchivePlace): Promise<Map<string, StoredObject>> {
+  const records = new Map<string, StoredObject>();
+  for await (const object of destination.list(historiesPrefix(prefix))) {
+    const id = historyOfKey(prefix, object.key);
+    if (id !== undefined) records.set(id, object);
+  }
+  return records;
 }
 
 const shape: Shape = {
@@ -96,7 +108,7 @@ const shape: Shape = {
 /** A record of a newer format is not parsed. Only its format's number is returned. */
 export type FoundHistory = HistoryRecord | { readonly newerFormat: string };
 
-/** Undefined if the record is missing or damaged. */
+/** Undefined if the record is missing or damaged. Rejects with ArtifactArchived if it is cold. */
 export async function readHistoryRecord(
   { destination, prefix }: ArchivePlace,
   id: string,
@@ -116,7 +128,7 @@ export async function readHistoryRecord(
 export const timeOfBase = ({ archive, completionTime }: Manifest): number =>
   archive?.timeMs ?? Date.parse(completionTime);
 
-/** Undefined if the object is missing. A damaged one, or one in a cold tier, has no fields. */
+/** Undefined if the object is missing. A damaged one has no fields. Rejects with ArtifactArchived if it is cold. */
 export async function readFields(
   destination: ArchivePlace["destination"],
   key: string,
@@ -125,7 +137,7 @@ export async function readFields(
     const bytes = await destination.readSmall(key, recordBytesMax);
     return bytes && (parseObject(bytes) ?? {});
   } catch (error) {
-    if (!isOf(error, ["InvalidSnapshot", "ArtifactArchived"])) throw error;
+    if (!isOf(error, ["InvalidSnapshot"])) throw error;
     return {};
   }
 }

@@ -2,6 +2,7 @@
 
 export { checkBase, lastSureIndex } from "./base-check.ts";
 export * from "./claims.ts";
+export * from "./cold.ts";
 export {
   type ArchiveBase,
   type ArchiveContents,
@@ -23,6 +24,7 @@ export {
   type HistoryOwner,
   type HistoryRecord,
   historyIds,
+  listHistories,
   readHistoryRecord,
 } from "./history-record.ts";
 export { KnownArchive } from "./known.ts";

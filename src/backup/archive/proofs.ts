@@ -8,6 +8,7 @@
 
 import type { ProvenRange } from "../archive-types.ts";
 import type { Lock, Manifest } from "../types.ts";
+import { unlessCold } from "./cold.ts";
 import { encodeJson, readFields, timeOfBase } from "./history-record.ts";
 import { type ArchivePlace, type ProofName, proofKey } from "./names.ts";
 
@@ -65,7 +66,8 @@ export async function readProblem(
   { destination }: ArchivePlace,
   { key }: StoredProof,
 ): Promise<string> {
-  const problem = (await readFields(destination, key))?.["problem"];
+  const fields = await unlessCold(readFields(destination, key));
+  const problem = fields !== "Cold" && fields?.["problem"];
   return typeof problem === "string"
     ? problem.slice(0, problemLengthMax)
     : `The proof ${key} has failed.`;

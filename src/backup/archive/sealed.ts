@@ -9,6 +9,7 @@
 
 import { encryptionShape } from "../catalog/shapes.ts";
 import type { Manifest } from "../types.ts";
+import { unlessCold } from "./cold.ts";
 import type { ArchivedHistory } from "./contents.ts";
 import { encodeJson, readFields } from "./history-record.ts";
 import { type ArchivePlace, parseSealedName, sealedKey } from "./names.ts";
@@ -39,16 +40,16 @@ export function activeSealed(sealed: readonly string[], logStart: number): strin
   return [...furthest.values()].filter((key) => (parseSealedName(key)?.index ?? 0) > logStart);
 }
 
-/** A damaged note counts as log that no key opens. */
+/** A damaged or cold note counts as log that no key opens, which at worst brings a needless base. */
 export async function readSealed(
   { destination }: ArchivePlace,
   { sealed, runs }: ArchivedHistory,
 ): Promise<SealedLog[]> {
   const logs: SealedLog[] = [];
   for (const key of activeSealed(sealed, runs[0]?.after ?? 0)) {
-    const record = await readFields(destination, key);
+    const record = await unlessCold(readFields(destination, key));
     if (record === undefined) continue;
-    const found = record["encryption"];
+    const found = record !== "Cold" && record["encryption"];
     const encryption = found && encryptionShape(found) ? found : { recipients: [] };
     logs.push({ index: parseSealedName(key)?.index ?? 0, encryption } as SealedLog);
   }

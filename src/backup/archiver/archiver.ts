@@ -57,6 +57,7 @@ export async function runArchiver(
         ? undefined
         : successors.found,
       turn: epochs?.newest,
+      epochProblem: epochs?.problem,
     });
   try {
     // A read of the storage that hangs must not delay the last segment.

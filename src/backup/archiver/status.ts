@@ -45,17 +45,25 @@ function restorableEnd(reader: LogReader, upkeep: Upkeep) {
   return { revision, time: timeLine?.lastRestorableTime, completeMs };
 }
 
+/** What the archiver's other loops and its options add to the status. */
+interface OtherFacts {
+  readonly unproven: ArchiverStatus["unproven"];
+  readonly successor: ArchiverStatus["successor"];
+  readonly turn: ArchiverStatus["turn"];
+  readonly epochProblem: string | undefined;
+}
+
 export function statusOf(
   reader: LogReader,
   upkeep: Upkeep,
   clocks: Clocks,
-  { unproven, successor, turn }: { [K in "unproven" | "successor" | "turn"]: ArchiverStatus[K] },
+  { unproven, successor, turn, epochProblem }: OtherFacts,
 ): ArchiverStatus {
   const { writer } = reader;
   const problem = archivingProblem(reader);
   const problems = reader.isHandedOver
     ? []
-    : [upkeep.restoreWarning, clocks.problem, upkeep.problem];
+    : [epochProblem, upkeep.restoreWarning, clocks.problem, upkeep.problem, upkeep.coldWarning];
   const upkeepProblem = problems.filter(Boolean).join(" ");
   const end = restorableEnd(reader, upkeep);
   const { firstRestorableTime, gaps = [], proven, proofProblem } = upkeep.timeLine ?? {};

@@ -13,6 +13,7 @@ import {
   type ArchiveContents,
   type ArchivedHistory,
   type ArchiveStore,
+  coldText,
   dueMsOf,
   endOf,
   type HistoryRecord,
@@ -34,6 +35,7 @@ import {
   isSameLog,
 } from "../graph/index.ts";
 import type { Job } from "../job.ts";
+import { archivePrefix } from "../object-keys.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
 import { Wake } from "../wake.ts";
@@ -73,6 +75,8 @@ export class Upkeep {
    * newest state.
    */
   restoreWarning: string | undefined;
+  /** Set while the record of one of this cluster's histories is in a cold tier. */
+  coldWarning: string | undefined;
   /** Resolves when no child process is taking a base. It never rejects. */
   runningBase: Promise<unknown> = Promise.resolve();
   readonly #store: ArchiveStore;
@@ -180,6 +184,7 @@ export class Upkeep {
     this.restoreWarning =
       splitBrainProblem(history, archiveContents, options.windowMs) ??
       outlookOf(written, isRestorable ? history : undefined).warning;
+    this.coldWarning = aboutColdRecord(family, this.#store.prefix);
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
@@ -356,6 +361,15 @@ export class Upkeep {
     }
     return { problem: problem ?? this.#pruneProblem, hasFoundDamage };
   }
+}
+
+function aboutColdRecord(
+  { histories, coldRecords }: ArchiveContents,
+  prefix: string,
+): string | undefined {
+  const [record] = histories.flatMap(({ id }) => coldRecords?.get(id) ?? []);
+  const result = "no archiver can continue that history";
+  return record && coldText(record.key, result, [archivePrefix(prefix)]);
 }
 
 function splitBrainProblem(

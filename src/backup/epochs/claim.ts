@@ -38,7 +38,8 @@ export type ClaimResult =
 const writesMax = 5;
 
 /**
- * Claims the next epoch by a compare-and-set on the storage. Rejects if the storage fails.
+ * Claims the next epoch by a compare-and-set on the storage. Rejects if the storage fails, and
+ * with ArtifactArchived if the result depends on a record in a cold tier.
  *
  * Each pass reads all epochs, and then writes the next number on the condition that it is free. The
  * write's result is never trusted: only the next read decides, by finding this claimant's ID in the
@@ -69,6 +70,10 @@ export async function claimEpoch(
     const own = epochs.all.findLast(({ claim }) => isOwn(claim));
     const claimed = own && { number: own.number, revision: own.claim?.revision, time };
     if (claimed && own === newest) return { hasEpoch: true, claimed };
+    // Only a claimant that may follow either side goes on without the cold record.
+    const unknown = { number: epochs.lastNumber, side: undefined, hasOutcome: false };
+    if (epochs.coldProblem !== undefined && !mayFollow(unknown, own !== undefined))
+      throw new BackupError("ArtifactArchived", epochs.coldProblem);
     const isVoid = fields.handover !== undefined && epochs.voided.some(isOwn);
     if (isVoid || (newest && !mayFollow(newest, own !== undefined)))
       return { hasEpoch: false, claimed, epochs };

@@ -31,6 +31,7 @@ export class EpochWatch {
   readonly #clusterId: bigint | undefined;
   readonly #monotonicMs: () => number;
   #newest: NewestEpoch | undefined;
+  #coldProblem: string | undefined;
   /** Known only while the other side has the newest epoch. */
   #tail: LogTail | undefined;
   /**
@@ -59,6 +60,11 @@ export class EpochWatch {
     return { ...this.#newest, ...(now - this.#grewAt <= freshMs && { storing: true }) };
   }
 
+  /** Set while a cold record would stop this side's next claim, as of the last poll. */
+  get problem(): string | undefined {
+    return this.#coldProblem;
+  }
+
   /**
    * Whether a promoted cluster of this name has ended, although its log is recent, so that it need
    * not be reported as a successor. Under this side's own name, it is an earlier set of this side's
@@ -82,6 +88,7 @@ export class EpochWatch {
   async poll(): Promise<void> {
     const { side, otherSide } = this.#pair;
     const epochs = await readEpochs(this.#pair);
+    this.#coldProblem = epochs.coldProblem;
     const newest = await describeNewest(this.#pair, epochs, this.#clusterId);
     const before = this.#tail;
     const tail = newest.side === otherSide ? await this.#readTail() : undefined;
@@ -104,7 +111,7 @@ export class EpochWatch {
 
   async #readTail(): Promise<LogTail> {
     const place = placeOf(this.#pair, this.#pair.otherSide);
-    const history = (await readNameRecords(place.destination, place.prefix))
+    const history = (await readNameRecords(place)).records
       .filter((nameRecord) => "id" in nameRecord)
       .sort((a, b) => sequenceOf(a) - sequenceOf(b))
       .at(-1)?.id;

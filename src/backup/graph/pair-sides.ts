@@ -8,7 +8,7 @@
  * and is open otherwise. More terms: src/backup/graph/DESIGN.md#terms
  */
 
-import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
+import { type HandoverNote, hasClosedSource, isUnreadable } from "../archive/index.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import { clusterIdOf, isBackup, revisionOf } from "./states.ts";
 import { nameOf } from "./successors.ts";
@@ -143,9 +143,9 @@ export function possiblePrimaries(sides: readonly StoredSide[]): string[] {
   const names = sides.map(({ name }) => name);
   const claimant = sides.find((it) => it.isLastClaimant);
   // A later claim normally replaces the outcomes. They still count if one has no `turn` or is
-  // damaged, because it may then be later than the claim. A standby outside the pair claims
+  // unreadable, because it may then be later than the claim. A standby outside the pair claims
   // nothing.
-  const isUnclear = latest.some(({ says, turn }) => says === "Damaged" || turn === undefined);
+  const isUnclear = latest.some((it) => isUnreadable(it) || it.turn === undefined);
   let lastToTakeOver = byOutcomes;
   if (claimant) lastToTakeOver = isUnclear ? [claimant.name, ...byOutcomes] : [claimant.name];
   // If an unknown standby has taken over, neither side may decide alone.

@@ -41,8 +41,9 @@ export async function findPromoted(
     return [];
   };
   const recordsOfName = async (name: string): Promise<NameRecord[]> =>
-    (await readNameRecords(destination, name).catch(orNone)).sort(
-      (a, b) => sequenceOf(a) - sequenceOf(b),
+    await readNameRecords({ destination, prefix: name }).then(
+      ({ records }) => records.toSorted((a, b) => sequenceOf(a) - sequenceOf(b)),
+      orNone,
     );
   const here = await recordsOfName(prefix);
   const isOwn = (record: HistoryRecord): boolean =>

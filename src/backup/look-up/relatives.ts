@@ -10,14 +10,18 @@
 import {
   type ArchiveContents,
   type ArchivePlace,
+  coldText,
   type HistoryRecord,
-  historyIds,
   lastTakeovers,
+  listHistories,
+  manifestsOf,
   readArchive,
   readHistoryRecord,
+  readOutcomes,
+  unlessCold,
 } from "../archive/index.ts";
 import { readRecord } from "../catalog/records.ts";
-import { isOf, isRefusedListing } from "../errors.ts";
+import { isRefusedListing } from "../errors.ts";
 import {
   graphOf,
   lastClusterOf,
@@ -27,12 +31,12 @@ import {
   sideOf,
 } from "../graph/index.ts";
 import { isClusterPrefix } from "../object-keys.ts";
-import type { Destination, Manifest } from "../types.ts";
+import type { Destination, Manifest, StoredObject } from "../types.ts";
 import { lastManifestIn } from "./last-manifest.ts";
 
 export interface Relatives {
   readonly found: readonly StoredName[];
-  /** Set if some names could not be read. */
+  /** Set if something could not be read that may show a successor. */
   readonly warning?: string;
 }
 
@@ -53,14 +57,36 @@ export async function findRelatives(
       `under another name would not be noticed. ${error.message}`;
     return [];
   };
+  // Records from before the newest backup show no takeover from it, and a storage may have many.
+  const sinceMs = manifestsOf(contents).reduce(
+    (most, it) => Math.max(most, Date.parse(it.startTime)),
+    0,
+  );
+  const warnOfCold = (name: string, cold: readonly StoredObject[]): void => {
+    const later = cold.find(({ modifiedMs }) => modifiedMs > sinceMs);
+    const result = "later data or a cluster that has taken over may not be noticed";
+    warning ??= later && coldText(later.key, result, [name]);
+  };
+  warnOfCold(prefix, await ownColdRecords({ destination, prefix }, contents).catch(orWarn));
   const examine = async (name: string): Promise<StoredName[]> => {
-    if (!(await readNameRecords(destination, name)).some((it) => isLinked(name, it))) return [];
+    const { records, cold } = await readNameRecords({ destination, prefix: name });
+    warnOfCold(name, cold);
+    if (!records.some((it) => isLinked(name, it))) return [];
     const folder = { prefix: name, contents: await readArchive({ destination, prefix: name }) };
     return [(await isGivenUp(destination, folder)) ? { ...folder, isGivenUp: true } : folder];
   };
   const others = (await namesIn(destination, orWarn)).filter((it) => it !== prefix);
   const found = await inGroups(others, (name) => examine(name).catch(orWarn));
   return { found, ...(warning && { warning }) };
+}
+
+/** Only an archived cluster can hand over, so others cost no request. */
+async function ownColdRecords(
+  place: ArchivePlace,
+  { histories, coldRecords }: ArchiveContents,
+): Promise<StoredObject[]> {
+  const outcomes = histories.length === 0 ? [] : [...(await readOutcomes(place)).values()];
+  return [...(coldRecords?.values() ?? []), ...outcomes.flatMap(({ object }) => object ?? [])];
 }
 
 /**
@@ -103,22 +129,26 @@ export async function inGroups<T>(
  */
 export type NameRecord = HistoryRecord | Manifest;
 
+export interface NameRecords {
+  readonly records: readonly NameRecord[];
+  /** Those that are in a cold tier. */
+  readonly cold: readonly StoredObject[];
+}
+
 /** A name's history records and its last manifest. It lists no segment. */
-export async function readNameRecords(
-  destination: Destination,
-  prefix: string,
-): Promise<NameRecord[]> {
-  const place = { destination, prefix };
-  const nameRecords: NameRecord[] = [];
-  for (const id of await historyIds(place)) {
-    const record = await readHistoryRecord(place, id);
-    if (record !== undefined && "id" in record) nameRecords.push(record);
+export async function readNameRecords(place: ArchivePlace): Promise<NameRecords> {
+  const records: NameRecord[] = [];
+  const cold: StoredObject[] = [];
+  for (const [id, object] of await listHistories(place)) {
+    const record = await unlessCold(readHistoryRecord(place, id));
+    if (record === "Cold") cold.push(object);
+    else if (record !== undefined && "id" in record) records.push(record);
   }
   const last = await lastManifestIn(place);
-  const found =
-    last &&
-    (await readRecord(destination, last.artifact).catch((error: unknown) => {
-      if (!isOf(error, ["ArtifactArchived"])) throw error;
-    }));
-  return found?.kind === "manifest" ? [...nameRecords, found.manifest] : nameRecords;
+  if (last !== undefined) {
+    const found = await unlessCold(readRecord(place.destination, last.artifact));
+    if (found === "Cold") cold.push(last);
+    else if (found.kind === "manifest") records.push(found.manifest);
+  }
+  return { records, cold };
 }

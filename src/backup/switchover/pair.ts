@@ -9,14 +9,16 @@
 
 import {
   claimHandover,
+  coldText,
   openHandovers,
+  type PairStore,
   pairTakeovers,
   readArchive,
   SegmentDeadlines,
 } from "../archive/index.ts";
-import { readEpochs } from "../epochs/read.ts";
+import { readEpochs, recordFolders, type StoredEpochs } from "../epochs/read.ts";
 import { BackupError, isOf } from "../errors.ts";
-import { graphOf, lastClaimant, type PairEpochs, type StoredSide, sideOf } from "../graph/index.ts";
+import { graphOf, lastClaimant, type StoredSide, sideOf } from "../graph/index.ts";
 import { backOff } from "../interruption.ts";
 import type { Job } from "../job.ts";
 import { runNewest } from "../look-up/newest.ts";
@@ -56,7 +58,7 @@ export async function lookUpPair(
     side: nameOf(cluster),
     otherSide: nameOf(question.other),
   };
-  const read = async (): Promise<{ sides: Sides; epochs: PairEpochs | undefined }> => {
+  const read = async (): Promise<{ sides: Sides; epochs: StoredEpochs | undefined }> => {
     // The epochs are read first. One that is claimed while the archives are read is then later than
     // the reported `lastTurn`, and the claim that follows this lookup is refused.
     const epochs = await readEpochs(pair).catch((error: unknown) => {
@@ -76,15 +78,34 @@ export async function lookUpPair(
   if (question.keep !== undefined) await recordChoice(pair, await read(), question.keep);
   for (const begunAt = performance.now(); ; ) {
     const { sides, epochs } = await read();
-    const found = await answer(sides, question, job);
-    if (typeof found !== "string")
-      return { ...found, ...(epochs && { lastTurn: epochs.lastNumber }) };
+    const coldProblem = epochs?.coldProblem;
+    const withCold = (text: string): string =>
+      [text, coldProblem ?? aboutColdOutcome(pair, sides)].filter(Boolean).join(" ");
+    const found = await answer(sides, question, job).catch((error: unknown) => {
+      if (!isOf(error, ["SidesDiverged", "NoVerifiedBackup"])) throw error;
+      throw new BackupError(error.code, withCold(error.message));
+    });
+    if (typeof found !== "string") {
+      return {
+        ...found,
+        ...(coldProblem && {
+          message: withCold(found.message),
+          ...warningField([found.warning, coldProblem]),
+        }),
+        ...(epochs && { lastTurn: epochs.lastNumber }),
+      };
+    }
     const now = performance.now();
     if (now > Math.max(begunAt + patienceMs, sides[1].aliveUntilAt))
-      throw new BackupError("OtherSideSilent", found);
+      throw new BackupError("OtherSideSilent", withCold(found));
     job.logger.info("waiting for the other side", { detail: found });
     await backOff(Math.min(pauseMs.min + (now - begunAt) / 20, pauseMs.max), job.signal);
   }
+}
+
+function aboutColdOutcome(pair: PairStore, sides: Sides): string | undefined {
+  const [cold] = sides.flatMap(({ takeovers }) => takeovers).flatMap(({ object }) => object ?? []);
+  return cold && coldText(cold.key, "it counts as a takeover", recordFolders(pair));
 }
 
 const nameOf = ({ namespace, name }: NamespacedName): string => `${namespace}/${name}`;

@@ -18,6 +18,7 @@ import {
   readArchive,
   readHandover,
   takerOf,
+  unlessCold,
 } from "../archive/index.ts";
 import { type HandoverResult, handoverStatusMessage } from "../archive-types.ts";
 import { claimEpoch, takenText } from "../epochs/claim.ts";
@@ -211,7 +212,9 @@ async function claimBump(
   const firstRevision = (): number => highest + forcedBump + revisionBump;
   // What was read before a failure still counts.
   const readAndClaim = async (): Promise<number> => {
-    count(await readHandover(place, id, "ready"));
+    // A cold answer must not keep the stored revisions from counting.
+    const ready = await unlessCold(readHandover(place, id, "ready"));
+    if (ready !== "Cold") count(ready);
     const archiveContents = await readArchive(place);
     highest = Math.max(highest, highestIn([archiveContents]));
     const { found } = await findRelatives(place, archiveContents);

@@ -76,8 +76,8 @@ export async function recordChoice(
   const outcomeNumber = await nextOutcomeNumber(sides.map(({ name }) => placeOf(pair, name)));
   const id = `chosen-${outcomeNumber}`;
   const forWinner = { ...pair, side: winner.name, otherSide: loser.name };
-  // A pair without any claim is ordered by its outcomes alone.
-  const hasClaims = epochs?.all.some((it) => it.claim) === true;
+  // A pair without any claim is ordered by its outcomes alone. An unreadable claim counts too.
+  const hasClaims = epochs?.all.some((it) => it.claimedMs !== undefined) === true;
   const claim = hasClaims ? await claimChoice(forWinner, id, epochs) : undefined;
   const note = {
     says: "Taken",

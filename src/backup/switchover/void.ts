@@ -7,7 +7,7 @@
  * over.
  */
 
-import { claimHandover, takerOf } from "../archive/index.ts";
+import { claimHandover, coldError, takerOf } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import { type Job, uriOf } from "../job.ts";
 import { readNameRecords } from "../look-up/relatives.ts";
@@ -36,8 +36,11 @@ async function attempt(
   const uri = uriOf(destination, prefix);
   // Check that this is the cluster's archive. An outcome under a mistyped prefix would not stop the
   // standby.
-  const nameRecords = await readNameRecords(destination, prefix);
-  if (!nameRecords.some((it) => "id" in it && it.clusterID === clusterId?.toString(16)))
+  const { records, cold } = await readNameRecords({ destination, prefix });
+  const hasLog = records.some((it) => "id" in it && it.clusterID === clusterId?.toString(16));
+  if (!hasLog && cold[0] !== undefined)
+    throw coldError(cold[0].key, `the handover ${id} was not voided`, [prefix]);
+  if (!hasLog)
     throw new BackupError(
       "ArtifactMissing",
       `${uri} has no log of this cluster, so the handover ${id} was not voided there.`,

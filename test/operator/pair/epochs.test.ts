@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
 import { consentFor } from "../../../src/operator/types/index.ts";
 import { harm } from "../losses.ts";
 import { type Side, sides } from "./bucket.ts";
@@ -107,6 +108,25 @@ for (const [name, start] of Object.entries(starts)) {
       pair.consent(winner, pair.advised(winner === a ? b : a, "follow"));
       await pair.wait(90);
       await pair.assertServedBy(winner);
+    }
+  });
+
+  test(`${name} names a cold claim, and goes on once that is online, or by consent`, async () => {
+    for (const isRetrieved of [true, false]) {
+      const pair = await started(3);
+      for (const key of pair.bucket.claimKeys) pair.bucket.cold.add(key);
+      forgetRecords(pair.bucket);
+      await start(pair);
+      await pair.settle();
+      const { problems = [] } = pair.site(a).cluster.status ?? {};
+      assert.equal(severityOf(pair, a, "TurnLost"), undefined);
+      const { message = "" } = problems.find((it) => it.reason === "TurnNotClaimed") ?? {};
+      assert.match(message, /turn-0+1\.json is in a cold storage tier.* below _pairs\//);
+      if (isRetrieved) pair.bucket.cold.clear();
+      else pair.consent(a, pair.advised(a, "force"));
+      await pair.wait(400);
+      await pair.assertServedBy(a);
+      assert.equal(pair.site(a).cluster.status?.turn?.number, 2);
     }
   });
 
