@@ -36,5 +36,8 @@ export const releaseBeforePairs = "bd4c2e9e";
 /** The last release in which OpenSSL alone judges certificates. */
 export const releaseBeforeTrust = releases[4];
 
+/** The last release that votes only if the storage has failed its probe of a write's condition. */
+export const releaseWithWriteProbe = releases[5];
+
 /** The last release whose pairs claim no turns. */
 export const releaseBeforeClaims = releases[4];

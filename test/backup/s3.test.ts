@@ -8,12 +8,15 @@ import { beforeEach, type TestContext, test } from "node:test";
 import { S3Client } from "@aws-sdk/client-s3";
 import { until } from "../../rigs/until.ts";
 import { storeObject } from "../../src/backup/archive/write.ts";
+import { claimEpoch } from "../../src/backup/epochs/claim.ts";
+import { openDestination } from "../../src/backup/storage/destination.ts";
 import { offer } from "../../src/backup/storage/first-writer.ts";
 import { defaultTiming, type Timing } from "../../src/backup/storage/remote/retry.ts";
 import type { S3Options } from "../../src/backup/storage/s3/options.ts";
 import { S3Destination } from "../../src/backup/storage/s3/s3.ts";
 import type { Logger } from "../../src/ports/index.ts";
 import { failsAs, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
+import { conditions, slowKeys, winnersOfRace } from "./racy-bucket.ts";
 
 type Answer = readonly [status: number, body: string, headers?: object] | "lost" | "cut";
 
@@ -247,15 +250,15 @@ test("a deletion warns once if it may not see the holds of a bucket with version
 test("a server's lack of conditional writes is remembered, for each kind of request", async (t) => {
   let lacks = "POST";
   let refusals = 0;
-  let conditions = 0;
+  let accepted = 0;
   const destination = await bucket(t, ({ method, headers }) => {
     if (!headers["if-none-match"]) return undefined;
-    if (method !== lacks) return void conditions++;
+    if (method !== lacks) return void accepted++;
     refusals++;
     return refusal(501, "NotImplemented");
   });
   for (const size of [8 * 2 ** 20 + 1, 8 * 2 ** 20 + 1, 1]) await upload(destination, size);
-  assert.deepEqual([refusals, conditions], [1, 1]);
+  assert.deepEqual([refusals, accepted], [1, 1]);
   lacks = "PUT";
   for (const key of ["a", "b"]) {
     await upload(destination, 1);
@@ -277,42 +280,42 @@ test("a 501 that the condition did not cause leaves the condition on", async (t)
   assert.equal(condition, "*");
 });
 
-test("a server that ignores or lacks the condition is noticed, with one warning", async (t) => {
-  const taken = refusal(412, "PreconditionFailed");
-  for (const [overwrite, isIgnored] of [
-    [taken, false],
-    [refusal(409, "ObjectLockedByBucketPolicy"), false],
-    [undefined, true],
-    [refusal(501, "NotImplemented"), true],
-  ] as const) {
-    const stored = new Set<string>();
-    const warn = t.mock.fn();
-    const answer = ({ method, url = "", headers }: IncomingMessage): Answer | undefined => {
-      const key = url.replace(/\?.*/, "");
-      if (stored.has(key) && headers["if-none-match"]) return overwrite;
-      if (method === "DELETE") stored.delete(key);
-      else stored.add(key);
-      return undefined;
-    };
-    const destination = await bucket(t, answer, { logger: { warn } as unknown as Logger });
-    for (const _attempt of [1, 2])
-      assert.equal(await destination.ignoresConditions("a/"), isIgnored);
-    assert.equal(stored.size, 0);
-    assert.equal(warn.mock.callCount(), isIgnored ? 1 : 0);
-  }
+for (const condition of conditions) {
+  test(`two claims of an epoch have one winner if a write's condition is ${condition}`, async () => {
+    const claimant = { openDestination, claimEpoch };
+    for (const slowKey of Object.values(slowKeys))
+      assert.equal(await winnersOfRace(condition, slowKey, claimant, claimant), 1, `${slowKey}`);
+  });
+}
+
+/** Lists what was written, and denies a read. So does a policy that allows listings only below a prefix. */
+function listingBucket(requests: string[]): (request: IncomingMessage) => Answer | undefined {
+  const keys: string[] = [];
+  return ({ method, url = "", headers }) => {
+    const key = url.replace(/^\/shelf\/|\?.*/g, "");
+    const name = key.replace(/-[0-9a-f]{64}$/, "");
+    requests.push(key ? `${method} ${name} ${headers["if-none-match"] ?? ""}`.trim() : "LIST");
+    if (method === "PUT") return void keys.push(key);
+    if (key) return refusal(403, "AccessDenied");
+    const rows = keys.map((it) => `<Contents><Key>${it}</Key></Contents>`);
+    return [200, `<ListBucketResult>${rows.join("")}</ListBucketResult>`];
+  };
+}
+
+// A switchover makes two offers while the cluster takes no writes.
+test("an offer without a rival takes seven requests, deletes nothing, and ends with a condition", async (t) => {
+  const requests: string[] = [];
+  await offer(await bucket(t, listingBucket(requests)), "k", bytes);
+  const votes = ["PUT k.vote-1 *", "LIST", "PUT k.vote-2 *", "LIST"];
+  assert.deepEqual(requests, ["GET k", ...votes, "GET k", "PUT k *"]);
 });
 
-test("an offer needs no permission to delete its probe", async (t) => {
-  const written: string[] = [];
-  const destination = await bucket(t, ({ method, url = "" }) => {
-    if (method === "DELETE") return refusal(403, "AccessDenied");
-    if (method !== "PUT") return refusal(404, "NoSuchKey");
-    if (written.includes(url)) return refusal(412, "PreconditionFailed");
-    written.push(url);
-    return undefined;
-  });
-  await offer(destination, "a/k", bytes);
-  assert.match(written.join(" "), /^\/shelf\/a\/write-probe-\S+ \/shelf\/a\/k\?\S+$/);
+test("a signal ends a voter's pause", async () => {
+  const stop = new AbortController();
+  const destination = new S3Destination({ kind: "s3", bucket: "shelf" }, stop.signal, process.env);
+  const pausing = destination.voting.pause(3_600_000);
+  stop.abort();
+  await assert.rejects(pausing, { code: "Interrupted" });
 });
 
 test("a write is repeated if a rival's deletion has removed its folder meanwhile", async (t) => {

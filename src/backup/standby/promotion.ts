@@ -152,6 +152,7 @@ export function impatient(
       iterator.return?.().catch(() => undefined);
     }
   }
+  const { voting } = destination;
   return {
     uri: destination.uri,
     silentMs: () => Math.max(0, ...[...open].map(({ at }) => performance.now() - at)),
@@ -162,9 +163,10 @@ export function impatient(
     folders: (prefix) => unlessSilent(destination.folders(prefix)),
     create: (...args) => destination.create(...args),
     writeSmall: (...args) => unlessSilent(destination.writeSmall(...args)),
-    ignoresConditions: async (folder) =>
-      destination.ignoresConditions !== undefined &&
-      (await unlessSilent(destination.ignoresConditions(folder))),
+    voting: voting && {
+      store: (...args) => unlessSilent(voting.store(...args)),
+      pause: (ms) => voting.pause(ms),
+    },
     delete: (key) => destination.delete(key),
     sweep: (...args) => destination.sweep(...args),
     close: () => destination.close(),

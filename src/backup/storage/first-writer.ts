@@ -1,9 +1,8 @@
-/** Lets the first of several writers win a key, also on a storage that ignores a write's condition (DESIGN.md#the-first-writer-wins). */
+/** Lets the first of several writers win a key, also on a storage that does not enforce a write's condition (DESIGN.md#the-first-writer-wins). */
 
 import { createHash } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { BackupError, isOf } from "../errors.ts";
-import type { Destination } from "../types.ts";
+import type { Destination, Voting } from "../types.ts";
 
 /** One writer's support for some bytes, stored as `KEY.vote-ROUND-HASH`. The object has those bytes. */
 interface Vote {
@@ -14,6 +13,8 @@ interface Vote {
 /** A writer without a rival takes two steps, and one with a rival about five. */
 const stepsMax = 32;
 const pauseMaxMs = 2000;
+/** The pauses between the listings of a writer whose own vote is missing. They add up to six seconds. */
+const listingPausesMs = [50, 100, 200, 400, 750, 1500, 3000];
 const bytesMax = 64 << 10;
 
 /**
@@ -25,11 +26,11 @@ export async function offer(
   key: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  const folder = key.slice(0, key.lastIndexOf("/") + 1);
-  const needsVotes = await destination.ignoresConditions?.(folder);
-  // An older release leaves no votes. And a damaged vote does not matter once the key is written.
-  if (needsVotes && (await isTaken(destination, key))) return;
-  const chosen = needsVotes ? await agreeOn(destination, key, bytes) : bytes;
+  const { voting } = destination;
+  // An older release may leave no votes. And a damaged vote does not matter once the key is written.
+  if (voting && (await isTaken(destination, key))) return;
+  const chosen = voting ? await agreeOn(destination, voting, key, bytes) : bytes;
+  // The condition of this write decides against an older release that does not vote.
   try {
     await destination.writeSmall(key, chosen);
   } catch (error) {
@@ -42,8 +43,10 @@ async function isTaken(destination: Destination, key: string): Promise<boolean> 
   try {
     return (await destination.readSmall(key, bytesMax)) !== undefined;
   } catch (error) {
-    if (!isOf(error, ["InvalidSnapshot"])) throw error;
-    return true;
+    if (isOf(error, ["InvalidSnapshot"])) return true;
+    // S3 may report a missing object as denied. If the key is taken after all, the last write sees that.
+    if (isOf(error, ["AccessDenied"])) return false;
+    throw error;
   }
 }
 
@@ -58,18 +61,18 @@ async function isTaken(destination: Destination, key: string): Promise<boolean> 
  */
 async function agreeOn(
   destination: Destination,
+  voting: Voting,
   key: string,
   offered: Uint8Array,
 ): Promise<Uint8Array> {
   let bytes = offered;
   let round = 1;
+  let votes: Vote[] = [];
   for (let step = 0; step < stepsMax; step++) {
     const startMs = performance.now();
     const own = { round, hash: hashOf(bytes) };
-    await destination.writeSmall(voteKey(key, own), bytes);
-    const votes = await listVotes(destination, key);
-    // A listing that lags behind the writes could lack a rival's vote too.
-    if (!votes.some((it) => isSame(it, own))) continue;
+    if (!includes(votes, own)) await voting.store(voteKey(key, own), bytes);
+    votes = await listVotesWith(destination, voting, key, own);
     const leader = votes.reduce((best, it) => (isAhead(it, best) ? it : best));
     if (!isSame(leader, own)) {
       const leading = await readVote(destination, key, leader);
@@ -84,16 +87,35 @@ async function agreeOn(
     // Two writers at one pace can each lead in every round: one lists before the other's vote is
     // stored, and the other wins the tie. A random pause of about a step lets one get ahead.
     const stepMs = performance.now() - startMs;
-    if (round > 2) await delay(Math.random() * Math.min(3 * stepMs, pauseMaxMs));
+    if (round > 2) await voting.pause(Math.random() * Math.min(3 * stepMs, pauseMaxMs));
     round++;
   }
-  throw new BackupError(
+  throw undecided(destination, key);
+}
+
+/** Waits for a listing that has `own`. One that lags behind the writes could lack a rival's vote too. */
+async function listVotesWith(
+  destination: Destination,
+  voting: Voting,
+  key: string,
+  own: Vote,
+): Promise<Vote[]> {
+  for (let listings = 0; ; listings++) {
+    const votes = await listVotes(destination, key);
+    if (includes(votes, own)) return votes;
+    const pauseMs = listingPausesMs[listings];
+    if (pauseMs === undefined) throw undecided(destination, key);
+    await voting.pause(pauseMs);
+  }
+}
+
+const undecided = ({ uri }: Destination, key: string): BackupError =>
+  new BackupError(
     "DestinationFailed",
-    `${destination.uri} ignores the conditions of writes, and its listings did not show who may write ${key}. ` +
+    `The listings of ${uri} did not show who may write ${key}. ` +
       "It was not written. Check that the storage lists a new object at once.",
     { transient: true },
   );
-}
 
 const hashOf = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
@@ -102,6 +124,8 @@ const voteKey = (key: string, { round, hash }: Vote): string =>
   `${votePrefix(key)}${round}-${hash}`;
 
 const isSame = (a: Vote, b: Vote): boolean => a.round === b.round && a.hash === b.hash;
+const includes = (votes: readonly Vote[], vote: Vote): boolean =>
+  votes.some((it) => isSame(it, vote));
 
 /** The hash breaks a tie, so that writers who go in step choose the same vote. */
 const isAhead = (a: Vote, b: Vote): boolean =>

@@ -22,20 +22,24 @@ class CarelessStorage extends MemoryDestination {
   readonly #unreadable = new Set<string>();
   /** Whether a request now and then throws Killed. */
   isKilling = false;
+  readonly voting = {
+    store: (key: string, bytes: Uint8Array): Promise<void> => this.#store(key, bytes),
+    pause: (ms: number): Promise<void> => delay(ms),
+  };
 
   constructor(seed: number) {
     super();
     this.#random = seededRandom(seed);
   }
 
-  async ignoresConditions(): Promise<boolean> {
-    return true;
-  }
-
   override async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
     await this.#delay();
     const found = await this.readSmall(key, Number.POSITIVE_INFINITY);
     if (found !== undefined && Buffer.compare(found, bytes) !== 0) throw alreadyExists(key);
+    await this.#store(key, bytes);
+  }
+
+  async #store(key: string, bytes: Uint8Array): Promise<void> {
     await this.#delay();
     this.nowMs++;
     if (!this.objects.has(key)) this.#unreadable.add(key);
@@ -112,7 +116,7 @@ test("all writers see one outcome of a handover, also if some are killed and run
 test("two writers agree although one stays half a write ahead of the other", async () => {
   const writeMs = 40;
   const storage = new CarelessStorage(0);
-  storage.writeSmall = async (key, written) => {
+  storage.voting.store = async (key, written) => {
     await delay(writeMs);
     storage.plant(key, written);
   };
@@ -130,11 +134,33 @@ test("two writers agree although one stays half a write ahead of the other", asy
   await race("b", "y", "x");
 });
 
-test("nothing is decided if listings lack the new objects", async () => {
+/** Its listings lack all objects until its writers have paused for `lagMs`. */
+function laggingStorage(lagMs: number): CarelessStorage {
   const storage = new CarelessStorage(0);
-  storage.list = async function* () {};
-  await assert.rejects(offer(storage, "key", bytes), { code: "DestinationFailed" });
-  assert(!storage.objects.has("key"));
+  const list = storage.list.bind(storage);
+  let pausedMs = 0;
+  storage.voting.pause = async (ms) => {
+    pausedMs += ms;
+  };
+  storage.list = async function* (prefix) {
+    if (pausedMs >= lagMs) yield* list(prefix);
+  };
+  return storage;
+}
+
+test("a writer waits some seconds for its vote to be listed", async () => {
+  const storage = laggingStorage(5000);
+  await offer(storage, "key", bytes);
+  assert.equal(String(await storage.readSmall("key", 10)), "x");
+});
+
+test("nothing is decided if listings lag for longer, and attempts leave one vote", async () => {
+  const storage = laggingStorage(30_000);
+  for (const _attempt of [1, 2]) {
+    const failure = { code: "DestinationFailed", transient: true };
+    await assert.rejects(offer(storage, "key", bytes), failure);
+  }
+  assert.match(storage.keys.join(), /^key\.vote-1-\w+$/);
 });
 
 test("a damaged vote decides nothing, and does not matter once the key is written", async () => {

@@ -174,10 +174,10 @@ function checkWriting(check: Check): void {
       read.push(await offerAndRead(at, "late"));
       assert.match(read.join(""), /^(xxxx|yyyy|zzzz)$/);
     }
-    // Only a storage that ignores the condition holds anything else afterwards.
+    // Only a storage that votes holds anything else afterwards.
     const others = (await listed(destination, "")).filter((at) => !keys.includes(at));
     const votes = others.filter((at) => at.includes(".vote-"));
-    assert.deepEqual(others, (await destination.ignoresConditions?.("")) ? votes : []);
+    assert.deepEqual(others, destination.voting ? votes : []);
   });
 
   check("after the signal every step ends, but abort() and delete() clean up", async (opened) => {

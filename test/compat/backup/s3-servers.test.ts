@@ -5,12 +5,12 @@ import { after, before, describe, type TestContext, test } from "node:test";
 import {
   CreateMultipartUploadCommand,
   HeadObjectCommand,
-  PutBucketVersioningCommand,
   PutObjectLockConfigurationCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
 import { lacksApt, lacksConda, minioKmsKey } from "../../../rigs/s3-programs.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
+import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import { addressMistakes } from "./address-mistakes.ts";
 import {
   destinationContract,
@@ -54,6 +54,21 @@ for (const program of ["minio", "seaweedfs", "ceph"] as const) {
     });
     addressMistakes(program, () => server, { hosts: true, skip });
 
+    for (const bucket of ["backups", "locked"]) {
+      test(`${program}: races of two claims in ${bucket} have one winner`, { skip }, async () => {
+        for (let race = 0; race < 25; race++) {
+          const claim = async (side: string, otherSide: string): Promise<boolean> => {
+            const destination = await open(bucket, `race-${race}`);
+            const request = { id: `${side}-${race}`, bump: 0, mayFollow: () => false };
+            const claiming = claimEpoch({ destination, side, otherSide }, request, Date.now);
+            return (await claiming.finally(() => destination.close())).hasEpoch;
+          };
+          const won = await Promise.all([claim("shop/a", "dr/a"), claim("dr/a", "shop/a")]);
+          assert.deepEqual(won.sort(), [false, true], `race ${race}`);
+        }
+      });
+    }
+
     if (program === "minio") {
       test("minio: all objects get the KMS key, and snapshots the class", { skip }, async (t) => {
         const settings = { "s3-kms-key-id": minioKmsKey, "s3-storage-class": "REDUCED_REDUNDANCY" };
@@ -96,22 +111,6 @@ for (const program of ["minio", "seaweedfs", "ceph"] as const) {
         assert.deepEqual(left, keys.slice(1));
       });
     } else {
-      test("ceph: a write's condition is ignored once the bucket has versions", {
-        skip,
-      }, async (t) => {
-        await server.createBucket("changing");
-        const destination = await open("changing", "conditions");
-        t.after(() => destination.close());
-        assert.equal(await destination.ignoresConditions?.(""), false);
-        await server.client.send(
-          new PutBucketVersioningCommand({
-            Bucket: "changing",
-            VersioningConfiguration: { Status: "Enabled" },
-          }),
-        );
-        assert.equal(await destination.ignoresConditions?.(""), true);
-      });
-
       test("ceph: a default retention does not replace an upload's lock", { skip }, async (t) => {
         await server.createBucket("retained", { objectLock: true });
         await server.client.send(

@@ -269,7 +269,7 @@ test("a server without conditional writes, and one that asks to slow down, are w
     assert(refused.hurried >= 2);
     destination.close();
 
-    // A pair takes turns there too. Only claims that are made at once can both win.
+    // A pair takes turns there too.
     const shop = { destination, side: "shop/pair", otherSide: "dr/pair" };
     const dr = { destination, side: "dr/pair", otherSide: "shop/pair" };
     const epochAfter = async (last: number, pair: typeof shop) => {

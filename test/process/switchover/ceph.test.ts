@@ -37,13 +37,12 @@ describe("ceph", { skip: lacksApt() }, () => {
       await lose(third);
       assert.equal(await keysOf(await pair.recreate(here)), "k1,k2,k3");
 
-      // Only the locked bucket needs votes, for each of the standby's writes too.
+      // The standby's writes go through a wrapper of the storage, and must vote too.
       const stored = await server.keys(bucket);
       const decided = stored.filter((key) => /(turn-\d+|\.ready|\.outcome)\.json$/.test(key));
       const voted = decided.filter((key) => stored.some((it) => it.startsWith(`${key}.vote-`)));
       assert.equal(decided.length, 7);
-      assert.deepEqual(voted, objectLock ? decided : []);
-      assert(!stored.some((key) => key.includes("write-probe")));
+      assert.deepEqual(voted, decided);
     });
   }
 });

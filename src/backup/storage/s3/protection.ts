@@ -127,7 +127,7 @@ function cannotSeeLocks(session: S3Session, key: string): Promise<boolean> {
 }
 
 /** Deletes a probe, or a new object that lacks its protection. Nothing relies on that, so a failure is ignored. */
-export async function discard(session: S3Session, key: string): Promise<void> {
+async function discard(session: S3Session, key: string): Promise<void> {
   const input = session.target(key);
   await session
     .try(`delete ${key}`, (client, options) => client.send(new DeleteObjectCommand(input), options))

@@ -1,6 +1,5 @@
 /** Stores backups in an S3 bucket. */
 
-import { randomUUID } from "node:crypto";
 import {
   AbortMultipartUploadCommand,
   DeleteObjectCommand,
@@ -10,6 +9,7 @@ import {
 } from "@aws-sdk/client-s3";
 import type { Logger } from "../../../ports/index.ts";
 import { alreadyExists, isOf } from "../../errors.ts";
+import { backOff } from "../../interruption.ts";
 import { assertKey, assertPrefix, timeOfKey } from "../../object-keys.ts";
 import type {
   Destination,
@@ -19,6 +19,7 @@ import type {
   NewObject,
   ObjectWriter,
   StoredObject,
+  Voting,
 } from "../../types.ts";
 import type { Variables } from "../kind.ts";
 import { eitherSignal, type Timing, untilCleanedUp } from "../remote/retry.ts";
@@ -30,7 +31,6 @@ import {
   assertUnlocked,
   cannotSeeHolds,
   confirmProtection,
-  discard,
   discardIfRefused,
   lockFields,
   mayHideLock,
@@ -39,16 +39,19 @@ import { type Attempt, contentMd5, S3Session } from "./session.ts";
 import { assertKeyIsFree, S3Upload } from "./upload.ts";
 
 const probeBytesMax = 64 << 10;
-const conditionProbe = Buffer.from("Quoin writes this to see whether If-None-Match is enforced.\n");
 
 /** A destination that is a bucket, or a prefix in one. */
 export class S3Destination implements Destination {
   readonly uri: string;
+  /** No request can show that a server checks a condition and stores the object in one step. */
+  readonly voting: Voting = {
+    store: (key, bytes) => this.#putSmall(key, bytes, undefined),
+    pause: (ms) => backOff(ms, this.#session.signal),
+  };
   readonly #session: S3Session;
   readonly #logger: Logger | undefined;
   #hasAskedForHold = false;
   #hasWarnedOfVersions = false;
-  #hasWarnedOfConditions = false;
 
   /** Throws BackupError InvalidConfig. */
   constructor(
@@ -94,58 +97,12 @@ export class S3Destination implements Destination {
 
   async writeSmall(key: string, bytes: Uint8Array, lock?: Lock): Promise<void> {
     assertKey(key);
-    const input = {
-      ...this.#session.target(key),
-      ...this.#session.encryption,
-      ...lockFields(lock),
-      ...contentMd5(bytes),
-      Body: bytes,
-    };
-    const holds = async () => {
-      const found = await this.readSmall(key, bytes.byteLength).catch((error: unknown) => {
-        if (isOf(error, ["InvalidSnapshot"])) throw alreadyExists(key);
-        // Without s3:ListBucket, a missing object is reported as denied.
-        if (isOf(error, ["AccessDenied"])) return undefined;
-        throw error;
-      });
-      if (found !== undefined && Buffer.compare(found, bytes) !== 0) throw alreadyExists(key);
-      return found !== undefined;
-    };
+    const holds = () => this.#holds(key, bytes);
     if (lock) await this.#session.lockChecks.beforeWrite();
     // Some servers ignore the condition, so look first.
     if (await holds()) return;
-    const store: Attempt<void> = async (client, options) => {
-      const put = (condition: { IfNoneMatch?: string }) =>
-        client.send(new PutObjectCommand({ ...input, ...condition }), options);
-      try {
-        await this.#session.ifKeyIsFree("PutObject", put);
-      } catch (error) {
-        // After a lost response, the object in the way is our own.
-        const mayExist = statusOf(error) === 412 || isForbidden(error);
-        if (!mayExist || !(await holds())) throw error;
-      }
-    };
-    await this.#session
-      .try(`store ${key}`, store)
-      .catch(discardIfRefused(this.#session, key, lock, holds));
+    await this.#putSmall(key, bytes, lock).catch(discardIfRefused(this.#session, key, lock, holds));
     await confirmProtection(this.#session, key, lock);
-  }
-
-  /** The answer is not remembered, because Ceph's changes when a bucket gets versions. */
-  async ignoresConditions(folder: string): Promise<boolean> {
-    // With a shared key, one writer's deletion could free it between another's two writes.
-    const key = `${folder}write-probe-${randomUUID()}`;
-    assertKey(key);
-    const isIgnored = (await this.#takesProbe(key)) && (await this.#takesProbe(key));
-    await discard(this.#session, key);
-    if (isIgnored && !this.#hasWarnedOfConditions) {
-      this.#hasWarnedOfConditions = true;
-      this.#logger?.warn(
-        "the storage does not enforce If-None-Match; epochs and handovers are decided by its listings instead",
-        { storage: this.uri },
-      );
-    }
-    return isIgnored;
   }
 
   mayHideLock(key: string): Promise<boolean> {
@@ -222,23 +179,39 @@ export class S3Destination implements Destination {
     this.#session.close();
   }
 
-  /** False if the storage refuses the write. A write-once bucket does that by its lock or its policy. */
-  #takesProbe(key: string): Promise<boolean> {
+  /** False if the key is free. Rejects with AlreadyExists if it has other bytes. */
+  async #holds(key: string, bytes: Uint8Array): Promise<boolean> {
+    const found = await this.readSmall(key, bytes.byteLength).catch((error: unknown) => {
+      if (isOf(error, ["InvalidSnapshot"])) throw alreadyExists(key);
+      // Without s3:ListBucket, a missing object is reported as denied.
+      if (isOf(error, ["AccessDenied"])) return undefined;
+      throw error;
+    });
+    if (found !== undefined && Buffer.compare(found, bytes) !== 0) throw alreadyExists(key);
+    return found !== undefined;
+  }
+
+  /** Writes on the condition that the key is free. An object with the same bytes counts as written. */
+  #putSmall(key: string, bytes: Uint8Array, lock: Lock | undefined): Promise<void> {
     const input = {
       ...this.#session.target(key),
       ...this.#session.encryption,
-      ...contentMd5(conditionProbe),
-      Body: conditionProbe,
+      ...lockFields(lock),
+      ...contentMd5(bytes),
+      Body: bytes,
     };
-    const store: Attempt<boolean> = async (client, options) => {
-      await this.#session.ifKeyIsFree("PutObject", (condition) =>
-        client.send(new PutObjectCommand({ ...input, ...condition }), options),
-      );
-      return true;
+    const store: Attempt<void> = async (client, options) => {
+      const put = (condition: { IfNoneMatch?: string }) =>
+        client.send(new PutObjectCommand({ ...input, ...condition }), options);
+      try {
+        await this.#session.ifKeyIsFree("PutObject", put);
+      } catch (error) {
+        // After a lost response, the object in the way is our own.
+        const mayExist = statusOf(error) === 412 || isForbidden(error);
+        if (!mayExist || !(await this.#holds(key, bytes))) throw error;
+      }
     };
-    return this.#session.try(`store ${key}`, store, {
-      answer: (error) => (statusOf(error) === 412 || isForbidden(error) ? false : undefined),
-    });
+    return this.#session.try(`store ${key}`, store);
   }
 
   async #checkSightOfHolds(key: string, signal: AbortSignal | undefined): Promise<void> {
