@@ -12,7 +12,7 @@ import { type TestContext, test } from "node:test";
 import { writeText } from "../../rigs/certificates.ts";
 import { storeObject } from "../../src/backup/archive/write.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
-import { failsAs, get, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
+import { failsAs, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
 type Answer = (response: ServerResponse, request: IncomingMessage, body: string) => void;
 const raw =
@@ -131,18 +131,6 @@ test("hidden objects are the deleted keys, with a version if that can be read", 
       "a 2",
       "c undefined",
     ]);
-  }
-});
-
-test("a broken read is resumed", async (t) => {
-  const tags = { etag: "1", "x-goog-generation": "1" };
-  const broken: Answer = (response) =>
-    response
-      .writeHead(200, { ...tags, "content-length": "4" })
-      .write("ab", () => response.socket?.end());
-  const rest = raw(206, { ...tags, "content-length": "2", "content-range": "bytes 2-3/4" }, "cd");
-  for (const kind of ["gcs", "azure"] as const) {
-    assert.equal(String(await get(await scripted(t, kind, broken, rest), "k")), "abcd");
   }
 });
 

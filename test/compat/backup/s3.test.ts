@@ -222,7 +222,7 @@ test("a download does not go on in an object that was replaced meanwhile", async
       await server.put(bucket, key, randomBytes(9 * mebibyte));
     }
   };
-  await assert.rejects(reading(), failsAs("HashMismatch", /replaced/));
+  await assert.rejects(reading(), failsAs("DestinationFailed", /replaced/));
 });
 
 test("a server without conditional writes, and one that asks to slow down, are written to", async () => {

@@ -5,8 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { alreadyExists, artifactMissing, BackupError, isOf, tooLarge } from "../../errors.ts";
-import { backOff, throwIfInterrupted } from "../../interruption.ts";
+import { alreadyExists, BackupError, isOf, tooLarge } from "../../errors.ts";
 import {
   assertKey,
   assertPrefix,
@@ -24,15 +23,14 @@ import type {
   StoredObject,
 } from "../../types.ts";
 import { sortedFolders } from "../folders.ts";
+import { type RemoteObject, resumableDownload } from "../remote/download.ts";
 import { LockChecks } from "../remote/lock-checks.ts";
 import { eitherSignal, untilCleanedUp } from "../remote/retry.ts";
 import { writeOnce } from "../write-once.ts";
 import type { CloudService, ListedPage, Listing, ObjectFacts } from "./service.ts";
-import { brokenOff, CloudSession } from "./session.ts";
+import { CloudSession } from "./session.ts";
 import { partWriter } from "./writer.ts";
 
-/** A read ends after this many broken connections in a row that delivered no data. */
-const breaksMax = 4;
 const cancelMs = 10_000;
 
 export class CloudDestination implements Destination {
@@ -93,52 +91,19 @@ export class CloudDestination implements Destination {
 
   async *read(key: string, version?: string, own?: AbortSignal): AsyncGenerator<Uint8Array> {
     assertKey(key);
-    const doing = `read ${key}`;
     const signal = eitherSignal(this.#signal, own);
-    let at = 0;
-    let first:
-      | { readonly tag: string | undefined; readonly length: number | undefined }
-      | undefined;
-    for (let breaks = 0; ; breaks++) {
-      const wanted = { key: this.#root + key, version, tag: first?.tag };
-      const answer = await this.#unlessMissing(signal, () =>
-        this.#session.try(doing, signal, async (attemptSignal, watchdog) => ({
-          ...(await this.#service.get(wanted, at, attemptSignal)),
-          watchdog,
-        })),
-      );
-      if (answer === undefined) throw artifactMissing(key, this.uri);
-      first ??= answer;
+    const get: RemoteObject["get"] = async (offset, tag) => {
+      const wanted = { key: this.#root + key, version, tag };
+      const request = () => this.#session.transfer(`read ${key}`, wanted, offset, signal);
       try {
-        const chunks = answer.body[Symbol.asyncIterator]();
-        if (answer.tag !== first.tag || (at > 0 && !answer.range?.startsWith(`bytes ${at}-`))) {
-          throw new BackupError(
-            "DestinationFailed",
-            `The read of ${key} in ${this.uri} cannot be resumed; try again.`,
-            { transient: true },
-          );
-        }
-        for (;;) {
-          const next = await answer.watchdog.wait(chunks.next());
-          if (next.done) break;
-          at += next.value.length;
-          breaks = 0;
-          yield next.value;
-        }
-        if (at >= (first.length ?? 0)) return;
-        throw brokenOff(`the connection ended after ${at} bytes`);
+        return (await this.#unlessMissing(signal, request)) ?? "Absent";
       } catch (error) {
-        throwIfInterrupted(signal);
-        if (error instanceof BackupError) throw error;
-        if (at === first.length) return;
-        if (breaks >= breaksMax)
-          throw this.#session.failure(brokenOff("the connection keeps breaking"), doing);
-      } finally {
-        answer.body.on("error", () => {});
-        answer.watchdog.end();
+        // The session gives this code to a failed condition.
+        if (isOf(error, ["HashMismatch"])) return "Replaced";
+        throw error;
       }
-      await backOff(500, signal);
-    }
+    };
+    yield* resumableDownload({ key, uri: this.uri, get }, signal);
   }
 
   async readSmall(

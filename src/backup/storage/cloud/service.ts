@@ -7,6 +7,7 @@
 import type { Readable } from "node:stream";
 import { BackupError, type BackupErrorCode } from "../../errors.ts";
 import type { HiddenObject, ListingRange, Lock, StoredObject } from "../../types.ts";
+import type { Transfer } from "../remote/download.ts";
 
 /** Keys include the destination's prefix. A tag identifies an object's content. */
 export interface CloudService {
@@ -55,11 +56,7 @@ export interface WantedObject {
   readonly tag: string | undefined;
 }
 
-export interface Download {
-  readonly tag: string | undefined;
-  /** Headers Content-Length and Content-Range. */
-  readonly length: number | undefined;
-  readonly range: string | undefined;
+export interface Download extends Pick<Transfer, "tag" | "length" | "range"> {
   readonly body: Readable;
 }
 

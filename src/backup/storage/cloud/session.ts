@@ -2,9 +2,10 @@
 
 import { messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
+import type { Transfer } from "../remote/download.ts";
 import { defaultTiming, retry } from "../remote/retry.ts";
 import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
-import type { CloudService } from "./service.ts";
+import type { CloudService, WantedObject } from "./service.ts";
 
 /** Ends a request after a wait of two minutes. Time that its reader spends elsewhere is not counted. */
 class Watchdog {
@@ -36,8 +37,7 @@ class Watchdog {
   }
 }
 
-export const brokenOff = (why: string): Error =>
-  Object.assign(new Error(why), { code: "ETIMEDOUT" });
+const brokenOff = (why: string): Error => Object.assign(new Error(why), { code: "ETIMEDOUT" });
 
 export class CloudSession {
   readonly service: CloudService;
@@ -61,11 +61,27 @@ export class CloudSession {
       });
       return watchdog.wait(attempt(watchdog.signal, watchdog));
     };
-    const failure = (error: unknown): BackupError => this.failure(error, doing);
+    const failure = (error: unknown): BackupError => this.#failure(error, doing);
     return retry(once, { signal, retryMs: defaultTiming.retryMs, failure });
   }
 
-  failure(error: unknown, doing: string): BackupError {
+  /** Like `try`. The request's deadline also applies to each wait for the body. */
+  transfer(
+    doing: string,
+    wanted: WantedObject,
+    offset: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Transfer> {
+    return this.try(doing, signal, async (attemptSignal, watchdog) => {
+      const { body, ...headers } = await this.service.get(wanted, offset, attemptSignal);
+      const chunks = body[Symbol.asyncIterator]();
+      // Ending the request makes the body emit an error, also if nobody reads it.
+      body.on("error", () => {});
+      return { ...headers, next: () => watchdog.wait(chunks.next()), close: () => watchdog.end() };
+    });
+  }
+
+  #failure(error: unknown, doing: string): BackupError {
     if (error instanceof BackupError) return error;
     const { status, text = messageOf(error), code } = this.service.refusalOf(error) ?? {};
     const { advice } = this.service;

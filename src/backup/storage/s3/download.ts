@@ -1,48 +1,48 @@
-/** Downloads objects from S3 and resumes after broken connections. */
+/** Reads objects from S3. */
 
-import { GetObjectCommand, type GetObjectCommandOutput } from "@aws-sdk/client-s3";
-import { artifactMissing, BackupError, tooLarge } from "../../errors.ts";
-import { backOff, throwIfInterrupted } from "../../interruption.ts";
+import type { Readable } from "node:stream";
+import { GetObjectCommand } from "@aws-sdk/client-s3";
+import { BackupError, tooLarge } from "../../errors.ts";
+import { type RemoteObject, resumableDownload } from "../remote/download.ts";
 import { isAbsent, statusOf } from "./errors.ts";
 import type { S3Session } from "./session.ts";
 
-/** Give up after this many broken connections in a row that delivered no data. */
-const breaksMax = 4;
-const pauseMs = 500;
-
-/**
- * Streams an object. After a broken connection it resumes, provided that the object is unchanged.
- * Throws BackupError, with ArtifactMissing if the object does not exist.
- */
-export async function* download(
+/** Streams an object. Throws BackupError, with ArtifactMissing if the object does not exist. */
+export function download(
   session: S3Session,
   key: string,
   uri: string,
   version: string | undefined,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array> {
-  const doing = `read ${key}`;
-  let at = 0;
-  let identity: { readonly etag: string | undefined; readonly sizeBytes: number } | undefined;
-  for (let breaks = 0; ; breaks++) {
-    const answer = await get(session, key, uri, at, identity?.etag, version, signal);
-    identity ??= { etag: answer.ETag, sizeBytes: sizeOf(answer, uri) };
-    let failure: BackupError | undefined;
-    try {
-      for await (const chunk of answer.Body as unknown as AsyncIterable<Uint8Array>) {
-        at += chunk.byteLength;
-        breaks = 0;
-        yield chunk;
-      }
-    } catch (error) {
-      throwIfInterrupted(signal);
-      failure = session.error(error, doing);
-      if (!failure.transient) throw failure;
+  const get: RemoteObject["get"] = async (offset, tag) => {
+    const input = {
+      ...session.target(key),
+      VersionId: version,
+      IfMatch: tag,
+      Range: offset > 0 ? `bytes=${offset}-` : undefined,
+    };
+    const answer = await session.try(
+      `read ${key}`,
+      (client, options) => client.send(new GetObjectCommand(input), options),
+      { signal, answer: refusalOf },
+    );
+    if (typeof answer === "string") return answer;
+    const body = answer.Body as Readable;
+    if (offset === 0 && answer.ContentLength === undefined) {
+      body.destroy();
+      throw new BackupError("DestinationFailed", `${uri} does not say how large its objects are.`);
     }
-    if (at >= identity.sizeBytes) return;
-    if (breaks >= breaksMax) throw failure ?? session.error(endedEarly(at), doing);
-    await backOff(pauseMs, signal);
-  }
+    const chunks = body[Symbol.asyncIterator]();
+    return {
+      tag: answer.ETag,
+      length: answer.ContentLength,
+      range: answer.ContentRange,
+      next: () => chunks.next(),
+      close: () => body.destroy(),
+    };
+  };
+  return resumableDownload({ key, uri, get }, signal);
 }
 
 /** Reads a small object into memory. Undefined if it does not exist. Throws BackupError. */
@@ -71,57 +71,7 @@ export async function downloadSmall(
   return bytes === "absent" ? undefined : bytes;
 }
 
-/** Requests the object from byte `at`. */
-async function get(
-  session: S3Session,
-  key: string,
-  uri: string,
-  at: number,
-  etag: string | undefined,
-  VersionId: string | undefined,
-  signal: AbortSignal | undefined,
-): Promise<GetObjectCommandOutput> {
-  const input = {
-    ...session.target(key),
-    VersionId,
-    ...(at > 0 && { Range: `bytes=${at}-` }),
-    ...(at > 0 && etag !== undefined && { IfMatch: etag }),
-  };
-  const answer = await session.try(
-    `read ${key}`,
-    (client, options) => client.send(new GetObjectCommand(input), options),
-    { signal, answer: refusalOf },
-  );
-  if (answer === "Absent") throw artifactMissing(key, uri);
-  const isSame = answer !== "Changed" && (etag === undefined || answer.ETag === etag);
-  if (!isSame) {
-    throw new BackupError(
-      "HashMismatch",
-      `${key} in ${uri} was replaced while it was read. Nothing of it was used; try again, and find ` +
-        "out who writes there.",
-      { transient: true },
-    );
-  }
-  if (at > 0 && !answer.ContentRange?.startsWith(`bytes ${at}-`)) {
-    throw new BackupError(
-      "DestinationFailed",
-      `The connection to ${uri} broke while ${key} was read, and the server cannot resume in the middle ` +
-        "of an object. Nothing of it was used; try again.",
-      { transient: true },
-    );
-  }
-  return answer;
-}
-
-function refusalOf(error: unknown): "Absent" | "Changed" | undefined {
+function refusalOf(error: unknown): "Absent" | "Replaced" | undefined {
   if (isAbsent(error)) return "Absent";
-  return statusOf(error) === 412 ? "Changed" : undefined;
-}
-
-const endedEarly = (bytes: number): Error =>
-  Object.assign(new Error(`the connection ended ${bytes} bytes in`), { code: "ECONNRESET" });
-
-function sizeOf({ ContentLength }: GetObjectCommandOutput, uri: string): number {
-  if (ContentLength !== undefined) return ContentLength;
-  throw new BackupError("DestinationFailed", `${uri} does not say how large its objects are.`);
+  return statusOf(error) === 412 ? "Replaced" : undefined;
 }
