@@ -45,8 +45,7 @@ export async function runArchiver(
   const store = { destination, keys, prefix, onFrame };
   using members = new Members(options, clocks, signal);
   const upkeep = new Upkeep(store, options, job);
-  const onArchiveChange = (): void => upkeep.ask();
-  const reader = new LogReader(store, options, members, { logger, signal, onArchiveChange });
+  const reader = new LogReader(store, options, members, { logger, signal, upkeep });
   const successors = new SuccessorWatch();
   const epochs =
     options.pair && new EpochWatch({ destination, ...options.pair }, options.clusterId);

@@ -12,6 +12,8 @@ import {
   type ArchivedHistory,
   type ArchiveStore,
   endOfHistory,
+  type HistoryEnd,
+  type Segment,
   writeRejection,
 } from "../archive/index.ts";
 import { isDamage } from "../errors.ts";
@@ -44,15 +46,18 @@ export async function rejectDivergedBases(
 /**
  * Ends the history if the members lack the last entry that another archiver has stored in it.
  * That archiver may follow a copy of this cluster's data directory. The copy has the hold too, but
- * other entries.
+ * other entries. Segments up to `checked` were compared before.
  */
 export async function checkOtherWriter(
   store: ArchiveStore,
   history: ArchivedHistory,
+  checked: HistoryEnd,
   writer: SegmentWriter,
   reader: LogReader,
 ): Promise<void> {
-  const segments = history.segments.filter((it) => writer.isOfAnother(it)).slice(-1);
+  const isNew = ({ level, last, endMs }: Segment): boolean =>
+    level === 0 && (last > checked.last.index || endMs > checked.endMs);
+  const segments = history.segments.filter((it) => isNew(it) && !writer.hasStored(it)).slice(-1);
   const end = await endOfHistory(store, { ...history, segments }).catch((error: unknown) => {
     if (!isDamage(error)) throw error;
   });

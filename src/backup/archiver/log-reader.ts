@@ -50,6 +50,14 @@ const setbackMsMax = 5000;
 /** After a signal, the reader continues until the cluster has been quiet for `quiet`, but at most for `max`. */
 const lingerMs = { quiet: 1000, max: 5000 };
 
+/** What the reader asks of the upkeep (upkeep.ts). */
+export interface UpkeepRequests {
+  /** Reads the archive soon, for example because a new base may be needed. */
+  ask(): void;
+  /** Takes a new base, unless the writer's history has one with this entry or a later one. */
+  requireBaseFrom(writer: SegmentWriter, index: number): void;
+}
+
 export class LogReader {
   writer: SegmentWriter | undefined;
   /** Whether a member has shown that it continues the writer's history. */
@@ -70,11 +78,7 @@ export class LogReader {
   readonly #members: Members;
   readonly #logger: Logger;
   readonly #signal: AbortSignal;
-  /**
-   * Makes the upkeep (upkeep.ts) read the archive soon, for example because a new base may be
-   * needed.
-   */
-  readonly #onArchiveChange: () => void;
+  readonly #upkeep: UpkeepRequests;
   #stream: AbortController | undefined;
   /** The endpoint of the member that has sent the last stream. */
   #followed = "";
@@ -98,7 +102,7 @@ export class LogReader {
     store: ArchiveStore,
     options: ArchiveOptions,
     members: Members,
-    context: { logger: Logger; signal: AbortSignal; onArchiveChange: () => void },
+    context: { logger: Logger; signal: AbortSignal; upkeep: UpkeepRequests },
   ) {
     this.#store = store;
     this.#options = options;
@@ -106,7 +110,7 @@ export class LogReader {
     this.#histories = new Histories(store, options, members);
     this.#logger = context.logger;
     this.#signal = context.signal;
-    this.#onArchiveChange = context.onArchiveChange;
+    this.#upkeep = context.upkeep;
   }
 
   /**
@@ -168,7 +172,7 @@ export class LogReader {
     this.#isLingering = true;
     const begun = performance.now();
     const leftMs = (): number => {
-      const quietAt = Math.max(begun, this.writer?.entriesAt ?? 0) + lingerMs.quiet;
+      const quietAt = Math.max(begun, this.writer?.progress.entriesAt ?? 0) + lingerMs.quiet;
       return Math.min(quietAt, begun + lingerMs.max) - performance.now();
     };
     while (this.isConfirmed && leftMs() > 0) await sleepUnlessAborted(leftMs());
@@ -189,7 +193,7 @@ export class LogReader {
     if (previousId !== undefined && previousId !== id)
       await releaseHolds(this.#members, survey, previousId);
     const cause = await this.#followAny(survey, writer);
-    if (cause !== undefined) this.#end({ id, index: writer.received.index, cause });
+    if (cause !== undefined) this.#end({ id, index: writer.progress.received.index, cause });
   }
 
   /**
@@ -233,7 +237,6 @@ export class LogReader {
     });
     if (!this.writer && end.endMs > 0) this.#members.clocks.foundEndMs = end.endMs;
     this.writer = new SegmentWriter(this.#store, this.#options, opened, this.#members.clocks);
-    this.writer.logRecipients.note({ ...opened, index: end.last.index });
     this.#ended = undefined;
     this.#waitingSince = undefined;
     this.#isSuperseded = false;
@@ -260,10 +263,10 @@ export class LogReader {
         );
       }
       this.#throwWhileWaiting(survey, haveAllAnswered);
-      return causeOfLostHold(leader, holds.ofLeader, writer.stored);
+      return causeOfLostHold(leader, holds.ofLeader, writer.progress.stored);
     }
     const errors: unknown[] = [];
-    for (const member of inOrderOfUse(survey, holds, writer.received.index)) {
+    for (const member of inOrderOfUse(survey, holds, writer.progress.received.index)) {
       let error = await this.#follow(member, writer);
       if (member === leader && refusalOf(error) === "LogNotApplied") {
         // After a linearizable read it has applied all that this cluster has ever committed.
@@ -287,8 +290,11 @@ export class LogReader {
     return "FellBehind";
   }
 
-  async #renewHolds(survey: ClusterSurvey, { history, stored }: SegmentWriter): Promise<HoldsSeen> {
-    const holds = await renewHolds(this.#members, survey, history.id, stored);
+  async #renewHolds(
+    survey: ClusterSurvey,
+    { history, progress }: SegmentWriter,
+  ): Promise<HoldsSeen> {
+    const holds = await renewHolds(this.#members, survey, history.id, progress.stored);
     this.retainedHistories = joinedAncestry([...holds.answers.values()])?.retainedHistories;
     return holds;
   }
@@ -313,10 +319,14 @@ export class LogReader {
       stream.abort(new Error(`${member.endpoint} has sent nothing for ${silenceMs / 1000} s.`));
     let silence = setTimeout(fallSilent, silenceMs);
     const { signal } = stream;
-    const after = writer.received;
+    const after = writer.progress.received;
     const periodMs = Math.min(Math.round(this.#options.intervalMs / 4), 500);
     const request = { after, ignoreChecksum: after.checksum === 0, periodMs, format: formatMax };
-    const times = new StreamTimes(this.#members.clocks, member.endpoint, writer.receivedMs);
+    const times = new StreamTimes(
+      this.#members.clocks,
+      member.endpoint,
+      writer.progress.receivedMs,
+    );
     this.#holdLostAt = undefined;
     let hasBegun = false;
     try {
@@ -327,17 +337,16 @@ export class LogReader {
         if (answer.header?.clusterId !== member.clusterId || answer.batch === undefined) {
           throw new Error(`${member.endpoint} now belongs to another cluster.`);
         }
-        if (writer.isHandedOver) this.supersede();
+        if (writer.progress.isHandedOver) this.supersede();
         if (signal.aborted || this.#isSuperseded) break;
-        writer.handover = answer.handover;
         const batch = times.checked(answer.batch);
-        if (this.#members.clocks.now().highMs < writer.receivedMs - setbackMsMax) {
+        if (this.#members.clocks.now().highMs < writer.progress.receivedMs - setbackMsMax) {
           this.#logger.warn("the clocks are behind the archive's end, so the times begin again");
           return this.endHistory(writer, "Missing");
         }
         if (!hasBegun) this.#begin(member, writer, stream);
         hasBegun = true;
-        await writer.add(batch, signal);
+        await writer.add(batch, answer.handover, signal);
         if (times.sentAt > (this.#holdLostAt ?? Number.POSITIVE_INFINITY) && !signal.aborted)
           await this.#holdAgain(member, writer);
         silence = setTimeout(fallSilent, silenceMs);
@@ -365,7 +374,7 @@ export class LogReader {
     this.#waitingSince = undefined;
     this.#pauseMs = retryMs.first;
     this.isConfirmed = true;
-    this.#onArchiveChange();
+    this.#upkeep.ask();
     void this.#watch(member, writer, stream);
   }
 
@@ -377,9 +386,8 @@ export class LogReader {
   async #holdAgain(member: SeenMember, writer: SegmentWriter): Promise<void> {
     this.#holdLostAt = undefined;
     this.#logger.warn("the members had given up their hold", { history: writer.history.id });
-    await confirmHold(this.#members, member, writer.history.id, writer.received);
-    writer.minBaseIndex = writer.received.index;
-    this.#onArchiveChange();
+    await confirmHold(this.#members, member, writer.history.id, writer.progress.received);
+    this.#upkeep.requireBaseFrom(writer, writer.progress.received.index);
   }
 
   /**
@@ -402,7 +410,7 @@ export class LogReader {
         const { leader } = survey;
         this.problem = leader === undefined ? noLeader().message : undefined;
         if (ofLeader === undefined || leader?.memberId === member.memberId) continue;
-        const { index } = writer.received;
+        const { index } = writer.progress.received;
         // Without a hold, only this stream proves that the log continues, so it must not be given
         // up for the leader.
         const canFollowLeader =

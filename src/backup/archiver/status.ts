@@ -39,9 +39,13 @@ function stateOf(reader: LogReader, upkeep: Upkeep): ArchiverStatus["state"] {
 function restorableEnd(reader: LogReader, upkeep: Upkeep) {
   const { timeLine, completeMs } = upkeep;
   const writer = restorableWriter(reader, upkeep);
-  const revision = writer?.stored.revision || timeLine?.windows.at(-1)?.lastRevision;
-  if (writer !== undefined && writer.stored.endMs > 0)
-    return { revision, time: timeOf(writer.stored.endMs), completeMs: writer.completeMs };
+  const revision = writer?.progress.stored.revision || timeLine?.windows.at(-1)?.lastRevision;
+  if (writer !== undefined && writer.progress.stored.endMs > 0)
+    return {
+      revision,
+      time: timeOf(writer.progress.stored.endMs),
+      completeMs: writer.progress.completeMs,
+    };
   return { revision, time: timeLine?.lastRestorableTime, completeMs };
 }
 

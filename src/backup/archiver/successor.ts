@@ -39,7 +39,7 @@ export class SuccessorWatch {
     let nextMs = pauseMs.first;
     let dueAt = 0;
     for (; !signal.aborted; await sleepUnlessAborted(pauseMs.tick, signal)) {
-      const hasMissedDeadline = (reader.writer?.lateAt ?? 0) > checkedAt;
+      const hasMissedDeadline = (reader.writer?.progress.lateAt ?? 0) > checkedAt;
       if (hasMissedDeadline && nextMs > pauseMs.first) {
         dueAt = checkedAt + pauseMs.first;
         nextMs = pauseMs.first;

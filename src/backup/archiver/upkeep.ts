@@ -16,6 +16,7 @@ import {
   coldText,
   dueMsOf,
   endOf,
+  type HistoryEnd,
   type HistoryRecord,
   hasRestorableTime,
   idlePauseMsMax,
@@ -42,7 +43,8 @@ import { Wake } from "../wake.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectDivergedBases } from "./checks.ts";
 import { newestOwn } from "./histories.ts";
-import type { LogReader } from "./log-reader.ts";
+import type { LogReader, UpkeepRequests } from "./log-reader.ts";
+import { LogRecipients } from "./log-recipients.ts";
 import type { Members } from "./members.ts";
 import { basesFor, isForAll, isForAny } from "./recipients.ts";
 import type { Clocks } from "./times.ts";
@@ -56,7 +58,17 @@ const againMs = 500;
 const keysEveryMs = 10_000;
 const retryMs = { first: 2000, max: 10 * 60_000 };
 
-export class Upkeep {
+/** What the upkeep has learned about a writer's history. It begins anew with each writer. */
+interface Findings {
+  /** Up to here, what other programs have stored in the history was compared with the members' log. */
+  checked: HistoryEnd;
+  /** A new base is due unless one has this entry or a later one. */
+  minBaseIndex: number;
+  /** For which public keys the stored log is encrypted, as far as that is known. */
+  readonly logRecipients: LogRecipients;
+}
+
+export class Upkeep implements UpkeepRequests {
   /** The writer's history, as of the last poll. */
   history: string | undefined;
   /** The times that can be restored, as of the last poll. */
@@ -84,6 +96,8 @@ export class Upkeep {
   readonly #options: ArchiveOptions;
   readonly #job: Job;
   readonly #wake = new Wake();
+  /** A poll may outlast its writer, and must not change the findings of the next. */
+  readonly #findings = new WeakMap<SegmentWriter, Findings>();
   /** `ask` was called, or the keys have changed, so the next poll does not wait for its pause. */
   #isAsked = false;
   /** By performance.now(), which begins at 0. Each base prunes too. */
@@ -107,6 +121,22 @@ export class Upkeep {
     this.#wake.ring();
   }
 
+  requireBaseFrom(writer: SegmentWriter, index: number): void {
+    const findings = this.#findingsOf(writer);
+    findings.minBaseIndex = Math.max(findings.minBaseIndex, index);
+    this.ask();
+  }
+
+  #findingsOf(writer: SegmentWriter): Findings {
+    const known = this.#findings.get(writer);
+    if (known !== undefined) return known;
+    const { opened } = writer;
+    const findings = { checked: opened.end, minBaseIndex: 0, logRecipients: new LogRecipients() };
+    findings.logRecipients.note({ ...opened, index: opened.end.last.index });
+    this.#findings.set(writer, findings);
+    return findings;
+  }
+
   /** Runs until the job's signal aborts. It never rejects. */
   async run(reader: LogReader, members: Members): Promise<void> {
     const { intervalMs, windowMs } = this.#options;
@@ -119,7 +149,7 @@ export class Upkeep {
       const { writer } = reader;
       if (writer === undefined || !reader.isConfirmed) continue;
       await this.#readKeys(writer);
-      const { index } = writer.stored.last;
+      const { index } = writer.progress.stored.last;
       const usualMs = pauseOf(pauseIntervals[index === last.index ? "idle" : "busy"]);
       const pauseMs = last.hasFailed ? last.soonMs : Math.min(last.soonMs, usualMs);
       if (!this.#isAsked && performance.now() < last.at + pauseMs) continue;
@@ -150,7 +180,10 @@ export class Upkeep {
     const { keys } = this.#store;
     const { encryption } = keys;
     if (!(await keys.reload()) || encryption === undefined) return;
-    writer.logRecipients.note({ encryption, index: writer.received.index });
+    this.#findingsOf(writer).logRecipients.note({
+      encryption,
+      index: writer.progress.received.index,
+    });
     this.#isAsked = true;
   }
 
@@ -161,7 +194,7 @@ export class Upkeep {
   async #poll(reader: LogReader, writer: SegmentWriter, members: Members): Promise<number> {
     const options = this.#options;
     const { id, clusterID } = writer.history;
-    const { stored } = writer;
+    const { stored } = writer.progress;
     const archiveContents = await this.#known.read();
     const history = archiveContents.histories.find((it) => it.id === id);
     const retainedHistories = reader.retainedHistories && [...reader.retainedHistories, id];
@@ -173,7 +206,7 @@ export class Upkeep {
       return Number.POSITIVE_INFINITY;
     }
     if (await this.#check(history, writer, reader)) return againMs;
-    writer.checked = stored;
+    this.#findingsOf(writer).checked = stored;
     await this.#readRecipients(history, writer);
     const graph = graphOf({ prefix: this.#store.prefix, contents: archiveContents });
     const family = { ...archiveContents, histories: historiesOfFamily(graph, options) };
@@ -187,7 +220,7 @@ export class Upkeep {
     this.coldWarning = aboutColdRecord(family, this.#store.prefix);
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
-    const since = sinceBase({ ...history, bases }, writer.received.index, memberMs);
+    const since = sinceBase({ ...history, bases }, writer.progress.received.index, memberMs);
     const reason = baseReason(since, options.windowMs);
     const takenKey = this.#takenKey;
     this.#takenKey = undefined;
@@ -234,24 +267,18 @@ export class Upkeep {
     reader: LogReader,
   ): Promise<boolean> {
     if (history.contradiction !== undefined) reader.endHistory(writer, "Missing");
-    await checkOtherWriter(this.#store, history, writer, reader);
+    const { checked } = this.#findingsOf(writer);
+    await checkOtherWriter(this.#store, history, checked, writer, reader);
     if (!reader.isConfirmed) return true;
-    const rejected = await rejectDivergedBases(
-      this.#store,
-      history,
-      writer.checked.last.index,
-      reader,
-    );
+    const rejected = await rejectDivergedBases(this.#store, history, checked.last.index, reader);
     for (const key of rejected)
       this.#job.logger.warn("a base is of another log, and is not used", { key });
     return rejected.length > 0;
   }
 
   /** The bases from which every present encryption key can restore the end of the log. */
-  #basesForAll(
-    history: ArchivedHistory,
-    { logRecipients, minBaseIndex }: SegmentWriter,
-  ): ArchiveBase[] {
+  #basesForAll(history: ArchivedHistory, writer: SegmentWriter): ArchiveBase[] {
+    const { logRecipients, minBaseIndex } = this.#findingsOf(writer);
     const bases = basesFor(history, isForAll(this.#store.keys), logRecipients.logs);
     return bases.filter(({ index }) => index >= minBaseIndex);
   }
@@ -260,14 +287,16 @@ export class Upkeep {
   async #readRecipients(history: ArchivedHistory, writer: SegmentWriter): Promise<void> {
     if (history.encryption === undefined) return;
     const store = this.#store;
-    const { logRecipients } = writer;
+    const findings = this.#findingsOf(writer);
+    const { logRecipients } = findings;
     const stored = await readSealed(store, history);
     for (const log of stored) logRecipients.note(log);
     const baseIndex = this.#basesForAll(history, writer).at(-1)?.index;
     const unread = await logRecipients.read(store, history, baseIndex, (it) =>
       writer.hasStored(it),
     );
-    writer.minBaseIndex = Math.max(writer.minBaseIndex, unread);
+    // No base counts from before log whose recipients are unknown.
+    findings.minBaseIndex = Math.max(findings.minBaseIndex, unread);
     for (const log of logRecipients.unstored(store.keys, history, stored)) {
       // A full storage must not stop the poll, whose expiry frees space. The next poll tries again.
       await writeSealed(store, history.id, log).catch((error: unknown) =>
@@ -283,10 +312,11 @@ export class Upkeep {
     clocks: Clocks,
   ): Promise<boolean> {
     const { id } = writer.history;
+    const { logRecipients } = this.#findingsOf(writer);
     const histories: ArchivedHistory[] = [];
     for (const history of family.histories) {
       const sealed =
-        history.id === id ? writer.logRecipients.logs : await readSealed(this.#store, history);
+        history.id === id ? logRecipients.logs : await readSealed(this.#store, history);
       const bases = basesFor(history, isForAny(this.#store.keys), sealed);
       histories.push(withStretches({ ...history, bases }));
     }
@@ -334,13 +364,13 @@ export class Upkeep {
     writer: SegmentWriter,
     clocks: Clocks,
   ): Promise<{ readonly problem: string | undefined; readonly hasFoundDamage: boolean }> {
+    const { logRecipients } = this.#findingsOf(writer);
     const lockMs = this.#options.lock?.periodMs;
     let problem: string | undefined;
     let hasFoundDamage = false;
     try {
       for (const history of histories) {
-        const onHeader =
-          history.id === writer.history.id ? writer.logRecipients.noteFrame : undefined;
+        const onHeader = history.id === writer.history.id ? logRecipients.noteFrame : undefined;
         const options = { nowMs: Date.now(), lockMs, onHeader, log: this.#known.logOf(history.id) };
         const merged = await mergeSegments(this.#store, history, options);
         problem ??= merged.problem;

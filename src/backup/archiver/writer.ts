@@ -22,7 +22,7 @@ import {
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/housekeeping.ts";
 import { sleepUnlessAborted, Wake } from "../wake.ts";
-import { LogRecipients } from "./log-recipients.ts";
+import type { OpenHistory } from "./histories.ts";
 import type { Clocks } from "./times.ts";
 
 /** One segment of this size is being stored while the next one fills. Then reading stops. */
@@ -39,43 +39,34 @@ const keysMax = 4096;
 const slowStorageMs = 10_000;
 const retryMs = { first: 250, max: 10_000 };
 
-export class SegmentWriter {
-  readonly history: HistoryRecord;
+/** How far a writer has come. Only the writer changes it. */
+export interface WriterProgress {
   /** The end of what is durably stored. */
-  stored: HistoryEnd;
+  readonly stored: HistoryEnd;
   /** The last entry that was added. */
-  received: quoinpb.Position;
+  readonly received: quoinpb.Position;
   /** The newest time up to which all entries were added. */
-  receivedMs: number;
+  readonly receivedMs: number;
   /** Every write that was acknowledged before this time is stored. */
-  completeMs: number;
+  readonly completeMs: number;
   /** When the last entry was added, by performance.now(). */
-  entriesAt = 0;
-  /**
-   * The upkeep takes a new base unless one has this entry or a later one. The reader raises this
-   * index if the members had stopped keeping their log for this history, because backups from that
-   * time are no bases. The upkeep raises it if it has not read for which keys the earlier log is
-   * encrypted.
-   */
-  minBaseIndex = 0;
-  /**
-   * The followed member's record of a handover to a standby. The reader sets it with each batch.
-   */
-  handover: quoinpb.Handover | undefined;
-  /** A standby has taken over, so the writer has dropped its batches and takes no more. */
-  isHandedOver = false;
+  readonly entriesAt: number;
   /**
    * When a segment last missed its deadline, by performance.now(). A standby may have been promoted
    * meanwhile.
    */
-  lateAt = 0;
-  /** For which public keys this history's stored log is encrypted, as far as that is known. */
-  readonly logRecipients = new LogRecipients();
-  /**
-   * The upkeep sets this. Up to here, it has compared what other programs have stored in this
-   * history with the members' log.
-   */
-  checked: HistoryEnd;
+  readonly lateAt: number;
+  /** A standby has taken over, so the writer has dropped its batches and takes no more. */
+  readonly isHandedOver: boolean;
+}
+
+export class SegmentWriter {
+  readonly history: HistoryRecord;
+  /** The history as it was when this writer began. */
+  readonly opened: OpenHistory;
+  readonly #progress: { -readonly [Field in keyof WriterProgress]: WriterProgress[Field] };
+  /** The followed member's record of a handover to a standby, as of the last batch. */
+  #handover: quoinpb.Handover | undefined;
   /** The keys of the last segments that this writer has stored. */
   readonly #keys = new Set<string>();
   readonly #clocks: Clocks;
@@ -94,29 +85,35 @@ export class SegmentWriter {
   /** These four are values of performance.now(). */
   #deadlineAt = Number.POSITIVE_INFINITY;
   #wroteAt = Number.NEGATIVE_INFINITY;
-  #progressAt = performance.now();
+  #advancedAt = performance.now();
   #writingSince: number | undefined;
   #failure: string | undefined;
   #isHurried = false;
   #isFinishing = false;
 
-  constructor(
-    store: ArchiveStore,
-    options: ArchiveOptions,
-    { record: history, end }: { readonly record: HistoryRecord; readonly end: HistoryEnd },
-    clocks: Clocks,
-  ) {
+  constructor(store: ArchiveStore, options: ArchiveOptions, opened: OpenHistory, clocks: Clocks) {
+    const { record, end } = opened;
     this.#clocks = clocks;
-    this.checked = end;
     this.#store = store;
     this.#options = options;
-    this.history = history;
-    this.stored = end;
-    this.received = end.last;
-    this.receivedMs = end.endMs;
-    this.completeMs = end.endMs;
+    this.history = record;
+    this.opened = opened;
+    this.#progress = {
+      stored: end,
+      received: end.last,
+      receivedMs: end.endMs,
+      completeMs: end.endMs,
+      entriesAt: 0,
+      lateAt: 0,
+      isHandedOver: false,
+    };
     this.#idlePauseMs = options.intervalMs;
     this.#running = this.#run();
+  }
+
+  /** A live view: its fields change while the caller waits. */
+  get progress(): WriterProgress {
+    return this.#progress;
   }
 
   get problem(): string | undefined {
@@ -125,36 +122,38 @@ export class SegmentWriter {
     return `${this.#store.destination.uri} has not accepted a segment for over ${slowStorageMs / 1000} s.`;
   }
 
-  /** The batch must continue `received`. Resolves when the buffer can take another, or the signal aborts. */
-  async add(batch: quoinpb.LogBatch, signal: AbortSignal): Promise<void> {
-    if (this.isHandedOver) return;
+  /**
+   * The batch must continue `received`, and `handover` is what the member has sent with it. Resolves
+   * when the buffer can take another, or the signal aborts.
+   */
+  async add(
+    batch: quoinpb.LogBatch,
+    handover: quoinpb.Handover | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const progress = this.#progress;
+    if (progress.isHandedOver) return;
+    this.#handover = handover;
     const hasEntries = batch.entries.length > 0;
-    const before = this.received.index;
-    const awaited = this.handover?.index ?? 0;
-    this.received = batch.last ?? this.received;
-    if (!hasEntries && batch.completeMs <= this.receivedMs) {
-      if (performance.now() - this.#progressAt > stalledMs) this.hurry();
+    const before = progress.received.index;
+    const awaited = handover?.index ?? 0;
+    progress.received = batch.last ?? progress.received;
+    if (!hasEntries && batch.completeMs <= progress.receivedMs) {
+      if (performance.now() - this.#advancedAt > stalledMs) this.hurry();
       return;
     }
-    this.#progressAt = performance.now();
-    if (hasEntries) this.entriesAt = this.#progressAt;
-    this.receivedMs = Math.max(this.receivedMs, batch.completeMs);
+    this.#advancedAt = performance.now();
+    if (hasEntries) progress.entriesAt = this.#advancedAt;
+    progress.receivedMs = Math.max(progress.receivedMs, batch.completeMs);
     if (!hasEntries && this.#batches.at(-1)?.entries.length === 0) this.#batches.pop();
     this.#batches.push(batch);
     if (hasEntries) this.#bytes += batch.entries.length + objectBytes * (1 + batch.marks.length);
     this.#noteComplete();
     // The batch has the entry that announces a handover or closes the cluster. The handover waits
     // until the standby has replayed that entry, so it is stored at once.
-    if (before < awaited && awaited <= this.received.index) this.hurry();
+    if (before < awaited && awaited <= progress.received.index) this.hurry();
     this.#wake.ring();
     while (this.#bytes >= segmentBytes && !signal.aborted) await this.#wake.wait(1000, signal);
-  }
-
-  /** Whether another archiver has stored it since the last check. */
-  isOfAnother(segment: Segment): boolean {
-    const { level, last, endMs } = segment;
-    const isNew = last > this.checked.last.index || endMs > this.checked.endMs;
-    return level === 0 && isNew && !this.hasStored(segment);
   }
 
   hasStored({ key }: Segment): boolean {
@@ -175,12 +174,9 @@ export class SegmentWriter {
   }
 
   #noteComplete(): void {
-    const isAllStored = this.received.index === this.stored.last.index;
-    this.completeMs = Math.max(
-      this.completeMs,
-      this.stored.endMs,
-      isAllStored ? this.receivedMs : 0,
-    );
+    const { received, receivedMs, stored, completeMs } = this.#progress;
+    const isAllStored = received.index === stored.last.index;
+    this.#progress.completeMs = Math.max(completeMs, stored.endMs, isAllStored ? receivedMs : 0);
   }
 
   async #run(): Promise<void> {
@@ -201,8 +197,8 @@ export class SegmentWriter {
    * count as still running.
    */
   async #hasHandedOver(): Promise<boolean> {
-    const { handover } = this;
-    if (handover === undefined || this.stored.last.index < handover.index) return false;
+    const handover = this.#handover;
+    if (handover === undefined || this.#progress.stored.last.index < handover.index) return false;
     return (await takeoverOf(this.#store, handover)) !== undefined;
   }
 
@@ -228,15 +224,15 @@ export class SegmentWriter {
       const lock = lockFrom(this.#options, Date.now());
       try {
         if (await this.#hasHandedOver()) {
-          this.isHandedOver = true;
+          this.#progress.isHandedOver = true;
           this.#batches = [];
           this.#bytes = 0;
           break;
         }
-        const segment = { after: this.stored, batches, dueMs, compression, lock };
+        const segment = { after: this.#progress.stored, batches, dueMs, compression, lock };
         const written = await writeSegment(this.#store, this.history, segment);
-        this.stored = written.end;
-        if (performance.now() > this.#deadlineAt) this.lateAt = performance.now();
+        this.#progress.stored = written.end;
+        if (performance.now() > this.#deadlineAt) this.#progress.lateAt = performance.now();
         this.#deadlineAt = performance.now() + this.#idlePauseMs + deadlineMarginMs;
         this.#keys.add(written.segment.key);
         if (this.#keys.size > keysMax)
