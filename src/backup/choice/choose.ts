@@ -26,6 +26,7 @@ import {
 import type { Manifest } from "../types.ts";
 import { endOfLog, unreachedLogs } from "./log-end.ts";
 import type { ArchivedState } from "./resolved.ts";
+import { aboutRivals, assertAloneAt } from "./rivals.ts";
 import { aboutEarlier, aboutNewer, severalHeads } from "./sentences.ts";
 import { assertKnownFormat, isPoint, noStretch, resolvePoint, withHistory } from "./targets.ts";
 
@@ -46,23 +47,34 @@ export const stateOf = ({ resolved, backup }: ChosenState): StoredState | undefi
 
 /**
  * Chooses what a restore takes. A named history is searched alone. A time or a revision is searched
- * in all selected histories. Without a target, there must be exactly one head. Throws BackupError,
- * with TargetUnavailable or AmbiguousSource.
+ * in all selected histories, and no other cluster may be known to have run then. Without a target,
+ * there must be exactly one head. Throws BackupError, with TargetUnavailable or AmbiguousSource.
  */
 export function choose(
   graph: Graph,
   target: ArchiveTarget = {},
   narrowing: Narrowing = {},
 ): ChosenState {
-  const { contents } = graph.own;
-  if (target.history !== undefined) {
-    if (isPoint(target)) return { ...resolvePoint(contents, target), remarks: [] };
-    return endOfHistory(graph, target.history);
+  if (target.history === undefined) {
+    const selection = select(graph, narrowing);
+    return isPoint(target) ? stateAt(graph, selection, target) : newestState(graph, selection);
   }
-  const selection = select(graph, narrowing);
-  if (!isPoint(target)) return newestState(graph, selection);
-  const histories = contents.histories.filter((it) => selection.states.has(it));
-  return { ...resolvePoint({ ...contents, histories }, target), remarks: [] };
+  if (!isPoint(target)) return endOfHistory(graph, target.history);
+  const resolved = resolvePoint(graph.own.contents, target);
+  return { resolved, comparedHistories: [resolved.history], warnings: [], remarks: [] };
+}
+
+function stateAt(
+  graph: Graph,
+  { lines, states }: SelectedStates,
+  point: ArchiveTarget,
+): ChosenState {
+  const { contents } = graph.own;
+  const histories = contents.histories.filter((it) => states.has(it));
+  const resolved = resolvePoint({ ...contents, histories }, point);
+  assertAloneAt(graph, resolved, lines);
+  const warnings = aboutRivals(graph, resolved.history, lines);
+  return { resolved, comparedHistories: histories, warnings, remarks: [] };
 }
 
 function endOfHistory({ own }: Graph, id: string): ChosenState {

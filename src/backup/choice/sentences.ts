@@ -14,6 +14,7 @@ import { newestFirst } from "../catalog/manifests.ts";
 import type { BackupError } from "../errors.ts";
 import {
   areOneFamily,
+  areRelated,
   type Child,
   endMsOf,
   flawOf,
@@ -37,7 +38,7 @@ import { choiceOfBackup, keysOf, SeveralClusters } from "./resolved.ts";
 /** A Job's report has 4 KiB. */
 const namedMax = 3;
 
-const listed = (all: readonly string[]): string =>
+export const listed = (all: readonly string[]): string =>
   all.slice(0, namedMax).join("; ") +
   (all.length > namedMax ? `; and ${all.length - namedMax} more` : "");
 
@@ -60,9 +61,11 @@ export function choiceOfLine({ verified }: Graph, line: Line): string | undefine
 
 export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
   const isApart = (head: Tip): boolean =>
+    !heads.some((it) => it !== head && areRelated(it.line, head.line));
+  const hasOwnLineage = (head: Tip): boolean =>
     !heads.some((it) => it !== head && areOneFamily(it.line, head.line));
   const choices = heads.map((head) => {
-    const byLineage = isApart(head) ? `--lineage=${head.line.newest.lineage} or ` : "";
+    const byLineage = hasOwnLineage(head) ? `--lineage=${head.line.newest.lineage} or ` : "";
     const isAlone = !heads.some((it) => it !== head && it.line === head.line);
     // A line with one head is offered by its log, if that has all of its last backup. A log may
     // still grow.

@@ -24,9 +24,8 @@ import { spanMsOf } from "../archive/merge.ts";
 import { contradiction } from "../archive/read.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { BackupError, targetUnavailable } from "../errors.ts";
-import { areConcurrent, divergedFrom, isLater, isSameLog, shareRevisions } from "../graph/index.ts";
+import { areConcurrent, isLater, isSameLog, shareRevisions } from "../graph/index.ts";
 import {
-  type ArchivedState,
   choiceOfStretch,
   describeStretches,
   namedMax,
@@ -40,27 +39,17 @@ export const isPoint = (target: ArchiveTarget | undefined): boolean =>
   (target?.targetTime ?? target?.targetRevision ?? target?.targetIndex) !== undefined;
 
 /** The target must be a point. Throws BackupError, with TargetUnavailable or AmbiguousSource. */
-export function resolvePoint(
-  all: ArchiveContents,
-  target: ArchiveTarget,
-): ArchivedState & { readonly resolved: ResolvedTarget } {
+export function resolvePoint(all: ArchiveContents, target: ArchiveTarget): ResolvedTarget {
   const archiveContents = target.history === undefined ? all : withHistory(all, target.history);
-  const comparedHistories = archiveContents.histories;
-  let resolved: ResolvedTarget;
   try {
-    resolved = atTarget(archiveContents, target);
+    return atTarget(archiveContents, target);
   } catch (error) {
     // A history that cannot be read may have the target.
     assertKnownFormat(archiveContents);
-    for (const history of comparedHistories)
+    for (const history of archiveContents.histories)
       if (history.contradiction) throw contradiction(history.contradiction, history.id);
     throw error;
   }
-  const diverged = describeStretches(
-    stretchesOf({ histories: divergedFrom(resolved.history, comparedHistories) }),
-  );
-  const warnings = diverged ? [`Another cluster of this name was alive too: ${diverged}.`] : [];
-  return { resolved, comparedHistories, warnings };
 }
 
 function atTarget(archiveContents: ArchiveContents, target: ArchiveTarget): ResolvedTarget {

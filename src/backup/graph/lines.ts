@@ -14,7 +14,7 @@ import type { Manifest } from "../types.ts";
 import { linkedLineages } from "./inferred/families.ts";
 import { unrecordedLines } from "./inferred/lines.ts";
 import { growthOf } from "./logs.ts";
-import { beginMsOf, endMsOf, isBackup, isHistory, unique } from "./states.ts";
+import { beganEmpty, beginMsOf, endMsOf, isBackup, isHistory, overlap, unique } from "./states.ts";
 import type { Line, StoredName } from "./types.ts";
 
 /** In the order in which they began. */
@@ -56,6 +56,19 @@ function lineOf(
 /** Whether their lineages are equal, or are linked through `ancestors`. */
 export const areOneFamily = (a: Line, b: Line): boolean =>
   b.lineages.some((it) => a.family.has(it)) || a.lineages.some((it) => b.family.has(it));
+
+/** Whether the cluster began without stored data, as after an emptied disk. */
+const isNew = ({ states }: Line): boolean =>
+  states.some((it) => beganEmpty(it) || it.origin?.line?.isNew);
+
+/**
+ * Whether one line may be the continuation of the other. A family is not enough, because an emptied
+ * cluster keeps its `--lineage`. A fork repeats the empty start of its original.
+ */
+export function areRelated(a: Line, b: Line): boolean {
+  const later = a.since < b.since ? b : a;
+  return a === b || (areOneFamily(a, b) && (!isNew(later) || overlap(a.ids, b.ids)));
+}
 
 /** Whether any time of it can be restored from the log. */
 export const hasLog = ({ histories }: Line): boolean =>

@@ -68,8 +68,9 @@ export async function guessedParent(
   lines: readonly Line[],
   connection: ClusterConnection,
 ): Promise<Line | undefined> {
-  // With `--lineage`, the user has already named the cluster's family.
-  if (own.givenLabels !== undefined) return undefined;
+  // With `--lineage`, the user has named the cluster's family. A guess then only tells a restored
+  // cluster from an emptied one, which is needless if the members report a restore.
+  if (own.givenLabels !== undefined && own.identity?.parentRevision !== undefined) return undefined;
   // The members know their parent's ID, but no stored line has it. The parent may be a cluster that
   // lost its data, started empty under a new ID, and stored nothing under that ID.
   if (own.identity?.parents !== undefined) return parentByLineage(own, lines);

@@ -49,6 +49,7 @@ export function continuedRecord(graph: Graph, own: RunningCluster, line: Line): 
       since: line.since,
       ...(parent && { parent }),
       ...(replaces.length > 0 && { replaces }),
+      ...(line.record?.isNew && { isNew: true }),
     },
   };
 }
@@ -79,6 +80,8 @@ interface Relations {
   readonly relative?: Line | undefined;
   /** The lines whose backups retention may delete. The first gives its default lineage to the new line. */
   readonly replaced?: readonly Line[];
+  /** It is recorded, and keeps the line from superseding the earlier ones of its lineage. */
+  readonly isNew?: boolean;
 }
 
 /** `since` is the sequence of the line's first object. */
@@ -99,7 +102,8 @@ function relationsOf(
 ): Relations {
   switch (beginning.kind) {
     case "New":
-      return { since };
+      // An ID that is not late shows an empty start by itself.
+      return { since, isNew: graph.lines.length > 0 && (own.identity?.isLate ?? !own.identity) };
     case "Forked":
       // A rolled-back data directory joins its original's family, so that a restore takes the later
       // of the two. A copy at another address does not.
@@ -196,7 +200,7 @@ const labelsOf = ({ lineages, newest }: Line): string[] => [
 ];
 
 function recordOf(graph: Graph, own: RunningCluster, relations: Relations): OwnLine {
-  const { since, parent, replaced = [] } = relations;
+  const { since, parent, replaced = [], isNew } = relations;
   const labels = own.givenLabels ?? newDefaultLabels(graph, own, relations);
   const stored = graph.lines.map(({ id }) => id);
   const named = graph.lines.flatMap((it) => [it.record?.parent, ...replacedIds(graph, it)]);
@@ -219,6 +223,7 @@ function recordOf(graph: Graph, own: RunningCluster, relations: Relations): OwnL
       since,
       ...(parent && { parent: parent.id }),
       ...(replaces.length > 0 && { replaces }),
+      ...(isNew && { isNew }),
     },
   };
 }

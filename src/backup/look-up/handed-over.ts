@@ -33,7 +33,8 @@ import { findRelatives } from "./relatives.ts";
 function hasTarget(contents: ArchiveContents, target: ArchiveTarget): boolean {
   return contents.histories.some(({ id }) => {
     try {
-      return resolvePoint(contents, { ...target, history: id }).resolved !== undefined;
+      resolvePoint(contents, { ...target, history: id });
+      return true;
     } catch (error) {
       if (error instanceof BackupError) return false;
       throw error;

@@ -22,6 +22,7 @@ import type { ArchiveTarget } from "../archive-types.ts";
 import { type ChosenState, choose, stateOf } from "../choice/choose.ts";
 import { aboutOtherNames } from "../choice/other-names.ts";
 import type { ResolvedTarget } from "../choice/resolved.ts";
+import { aboutChildrenAt } from "../choice/rivals.ts";
 import { isPoint } from "../choice/targets.ts";
 import { isOf } from "../errors.ts";
 import {
@@ -124,6 +125,7 @@ export async function findTarget(
   if (hasGrown || performance.now() - listedAt > staleMs) found = await reread();
   if (target === undefined && choice !== undefined)
     found = await withoutSuccessor(found, reread, job, choice.sides);
+  else if (isPoint(target) && target?.history === undefined) found = await withChildren(found, job);
   // The cluster closed for a handover to a standby, and later served again. Its log covers the
   // closed time too, but that standby (the other side) may have served the clients then.
   if (found.resolved !== undefined && wasReopened(found.resolved.history)) {
@@ -185,6 +187,19 @@ async function withoutSuccessor(
   const warnings = [
     ...found.warnings,
     ...aboutOtherNames(graphOf({ ...found.graph.own, takeovers }, others), found, job.nowMs()),
+    ...(relatives.warning ? [relatives.warning] : []),
+  ];
+  return { ...found, relatives, warnings };
+}
+
+/** Adds a warning if the clients may have moved to a cluster of another name before the point. */
+async function withChildren(found: FoundTarget, job: Job): Promise<FoundTarget> {
+  const { store, graph, resolved } = found;
+  if (resolved === undefined) return found;
+  const relatives = await findRelatives(store, graph.own.contents);
+  const warnings = [
+    ...found.warnings,
+    ...aboutChildrenAt(graphOf(graph.own, relatives.found), resolved, job.nowMs()),
     ...(relatives.warning ? [relatives.warning] : []),
   ];
   return { ...found, relatives, warnings };

@@ -203,7 +203,7 @@ export class Follower {
     const stretch = history.stretches.at(-1);
     if (stretch === undefined) return false;
     const end = { history: history.id, targetIndex: stretch.run.last };
-    const { bases } = resolvePoint(view.archiveContents, end).resolved;
+    const { bases } = resolvePoint(view.archiveContents, end);
     let problem: BackupError | undefined;
     for (const base of bases.filter(({ index }) => index > after)) {
       const known = this.#unusable.get(base.manifest.key);

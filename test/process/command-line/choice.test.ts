@@ -11,6 +11,7 @@ import {
   Daemon,
   dryRun,
   etcdutlRestore,
+  memberOf,
   replaceData,
   reportOf,
   revisionsIn,
@@ -19,17 +20,23 @@ import {
 
 const nightly = "--lineage=orders --schedule=prod/nightly --keep-daily=7 --keep-weekly=4";
 
-test("an emptied cluster with a fixed lineage deletes nothing, and both commands name the good backup", async () => {
+test("an emptied cluster with a fixed lineage deletes nothing, and a restore refuses it", async () => {
   await using site = await Site.start(quoin);
   await site.put({ a: "1" });
   const { key } = await save(site, nightly);
   await replaceData(site);
-  for (const { warning = "" } of [await reportOf(site, "save", nightly), await dryRun(site)])
-    assert.match(warning, new RegExp(`--key=${key} .*revision 2 .* 1 key`));
+  const { warning = "", outlook } = await reportOf(site, "save", nightly);
+  const { message, reason } = await dryRun(site, "--lineage=orders", 3);
+  assert.deepEqual([outlook, reason], ["Other", "AmbiguousSource"]);
+  for (const text of [warning, message])
+    assert.match(text, new RegExp(`: --key=${key} .*revision 2 .* 1 key; --key=.* 0 keys`));
   assert.deepEqual(await revisionsIn(site), [2, 1]);
-  assert.match((await dryRun(site)).warning ?? "", /has no keys/);
   const [good, emptied] = await backupsOf(site);
   assert.deepEqual([good?.keys, emptied?.keys, good?.id === emptied?.id], [1, 0, false]);
+
+  await replaceData(site, () => reportOf(site, "restore", `--key=${key} ${memberOf(site)}`));
+  const restored = await save(site, nightly);
+  assert.equal((await dryRun(site)).manifest?.key, restored.key);
 });
 
 test("the first save of a clone says what a restore of its parent's name now does", async () => {

@@ -132,7 +132,7 @@ export class Model {
       if (this.#lives.some(hasBirth) || !isRemembered) this.#fork(birth, here);
       return life;
     }
-    if (birth.source !== undefined || this.#hasFixedLabels) this.#candidates.clear();
+    if (birth.source !== undefined) this.#candidates.clear();
     const isRelated = (it: Life): boolean =>
       !this.#hasIds ||
       rootOf(it.birth) === rootOf(birth) ||

@@ -22,6 +22,8 @@ export interface Attempt {
   readonly keys: readonly number[];
   readonly bump: number;
   readonly report: JobReport;
+  /** The warnings of the restore, and of a lookup before it. */
+  readonly warning: string;
   /** What it has put into the data directory. */
   readonly restored: Restored | undefined;
 }

@@ -1,8 +1,10 @@
 // Derives from the true story which lines a lookup has to choose between. Where the stored evidence can go
 // either way, "may" is true and "must" is false, and then both answers pass.
 
+import { basename } from "node:path";
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
+import type { Attempt } from "./attempt.ts";
 import { isListed } from "./ledger.ts";
 
 /**
@@ -21,6 +23,15 @@ export const shownLives = (scene: Scene, name: string, sinceMs: number): Life[] 
     .filter((life) =>
       scene.ledger.all.some((it) => it.life === life && (it.goneMs ?? sinceMs) >= sinceMs),
     );
+
+/** Whether the text names a backup or a history of this life, or has left some candidates out. */
+export const isNamed = ({ ledger }: Scene, life: Life, text: string): boolean =>
+  /; and \d+ more/.test(text) ||
+  ledger.backups.some((it) => it.life === life && text.includes(it.key)) ||
+  ledger.records.some(
+    (record) => record.life === life && text.includes(basename(record.key, ".json")),
+  ) ||
+  ledger.segments.some((it) => it.life === life && text.includes(it.history));
 
 /** Whether these lives and all of their ancestors have had an ID from their start. */
 export const haveIds = ({ world, swarm }: Scene, lives: readonly Life[]): boolean =>
@@ -65,7 +76,7 @@ function contenders(scene: Scene, name: string, sinceMs: number): Life[] {
   return lives.slice(Math.max(0, lives.findLastIndex(isChoice)));
 }
 
-/** Whether the name has clusters that no chain of stored `ancestors` links. With the defaults, descent links them. */
+/** Whether the name has clusters that no descent links, or with given labels no chain of stored `ancestors`. */
 export function hasUnrelated(scene: Scene, name: string, sinceMs: number): boolean {
   const lives = contenders(scene, name, sinceMs);
   if (scene.swarm.hasDefaults) {
@@ -78,6 +89,10 @@ export function hasUnrelated(scene: Scene, name: string, sinceMs: number): boole
         (candidate.birth === "restore" && candidate.hasPast && hasParentHere(candidate)));
     return !lives.slice(1).every(isLinked);
   }
+  // An emptied cluster keeps its lineage. Without an ID, any new line can look like one.
+  const seemsNew = (life: Life): boolean =>
+    !life.isRelatedTo(lives[0] as Life) || !haveIds(scene, [life]);
+  if (lives.slice(1).some(seemsNew)) return true;
   const linking = scene.ledger.intactBackups(name, sinceMs).map(({ life }) => life.owner);
   const family = new Set(lives.slice(0, 1).map(({ owner }) => owner.lineage));
   for (const known of family) {
@@ -159,10 +174,12 @@ export function hasResumed({ ledger, lives }: Scene, name: string): boolean {
 /**
  * Whether a life has saved into its parent's line before it could detect that it was a fork, and a data directory from that
  * time was restored by a rollback. It has all of that line, just as the original of a copied disk does.
+ * That explains only a refusal which names the returned directory, and only until a user has chosen.
  */
-export function hasReturned(scene: Scene, name: string): boolean {
+export function hasReturned(scene: Scene, { name, startMs, report }: Attempt): boolean {
   const leftBy = (life: Life): string[] => recordedLines(scene, life).slice(0, -1);
-  return scene.livesOf(name).some((life) => {
+  const named = contenders(scene, name, startMs).filter((it) => isNamed(scene, it, report.message));
+  return named.some((life) => {
     const left = life.descent.filter((it) => it !== life).flatMap(leftBy);
     return life.birth === "rollback" && recordedLines(scene, life).some((it) => left.includes(it));
   });
@@ -204,7 +221,7 @@ export function surelyDivergedByBackups(scene: Scene, later: Life, atMs: number)
   return lives.find((life) => {
     if (life.id >= later.id || firstStoreMs(scene, life) > later.startMs) return false;
     const backups = ledger.goodBackups(life, atMs).filter(isListed);
-    if (swarm.hasDefaults && later.birth === "empty") return backups.length > 0;
+    if (later.birth === "empty") return backups.length > 0;
     return !swarm.isArchived && backups.some(({ by }) => by.startMs > (first.manifestMs ?? atMs));
   });
 }

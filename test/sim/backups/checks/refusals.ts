@@ -134,7 +134,8 @@ function mayLackKey(scene: Scene, { name, keys, target, startMs }: Attempt): boo
   return keys.length === 1 && !(isCurrent && isQuiet && isWhole && target.kind === "newest");
 }
 
-function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boolean {
+function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
+  const { name, target, startMs } = attempt;
   const { clocks, ledger } = scene;
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
@@ -151,7 +152,7 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
   const isLost = ({ history, last }: (typeof differing)[number]): boolean =>
     ledger.segments.some((it) => it.history === history && it.last === last && it.harmedMs);
   if (target.kind === "newest") {
-    if (differing.some(isLost) || hasReturned(scene, name)) return true;
+    if (differing.some(isLost) || hasReturned(scene, attempt)) return true;
     // A life that has handed over is the newest of its name until a later one can be restored.
     const restorable = lives.findLastIndex((it) => scene.claims.lastOf(it, startMs));
     if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
@@ -175,7 +176,9 @@ function mayBeAmbiguous(scene: Scene, { name, target, startMs }: Attempt): boole
             continues.some((id) => candidate.key.includes(id)),
         ),
     );
-    return having.length > 1 || !areJoined;
+    // A revision has no exact time, so any cluster that ran beside its life may have run then.
+    const hasRival = having.some((life) => lives.some((it) => it.ranBeside(life)));
+    return having.length > 1 || !areJoined || hasRival;
   }
   const { timeMs } = target;
   // Of two that ran side by side, either may have lived until its next segment was due.

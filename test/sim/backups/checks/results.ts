@@ -11,12 +11,14 @@ import { isListed, type StoredBackup } from "./ledger.ts";
 import {
   firstStoreMs,
   haveIds,
+  isNamed,
   lateSegments,
   mayBeMisdated,
   surelyDiverged,
   surelyDivergedByBackups,
   sureSuccessor,
 } from "./lines.ts";
+import { passedRival } from "./rivals.ts";
 
 /** A sentence about what is wrong. */
 type Finding = string | undefined;
@@ -58,7 +60,8 @@ export function checkResult(scene: Scene, attempt: Attempt, restored: Restored):
   if (target.kind === "time")
     finding = wrongForTime(scene, attempt, target.timeMs, lives, restored);
   else if (target.kind === "newest") finding = wrongForNewest(scene, attempt, lives, restored);
-  else if (target.kind === "revision") finding = wrongForRevision(scene, attempt, target.revision);
+  else if (target.kind === "revision")
+    finding = wrongForRevision(scene, attempt, target.revision, lives);
   else if (restored.hash !== target.backup.image.hash) finding = "restored another backup";
   if (finding !== undefined)
     scene.world.fail(`a restore gives its target (${target.kind})`, `${program.name} ${finding}`);
@@ -77,12 +80,13 @@ export function passedWrite(
 
 function wrongForTime(
   scene: Scene,
-  { report, name, startMs }: Attempt,
+  attempt: Attempt,
   timeMs: number,
   lives: readonly Life[],
   restored: Restored,
 ): Finding {
-  const { clocks, claims, ledger } = scene;
+  const { report, startMs } = attempt;
+  const { clocks } = scene;
   const { toleranceMs } = clocks;
   const isBlind = clocks.wasShownBlindly(timeMs);
   const uncertain = report.reached?.uncertain;
@@ -102,16 +106,7 @@ function wrongForTime(
     if (exact !== undefined) return `to ${timeText(timeMs)} calls ${stateText(exact)} uncertain`;
     return passedWrite(scene, life, restored, Date.parse(uncertain.from));
   });
-  if (finding !== undefined || isBlind || ledger.isHarmed(name)) return finding;
-  const other = scene.livesOf(name).find(
-    (life) =>
-      !lives.includes(life) &&
-      life.endMs > timeMs + toleranceMs &&
-      claims.cover(name, timeMs, startMs).some((it) => it.life === life && it.isArchiving) &&
-      // The status's window may begin with an earlier life.
-      claims.lastOf(life, timeMs - toleranceMs)?.history === claims.lastOf(life, startMs)?.history,
-  );
-  return other && `chose ${lives.at(-1)}, although ${other} has ${timeText(timeMs)} too`;
+  return finding ?? (isBlind ? undefined : passedRival(scene, attempt, lives, timeMs));
 }
 
 /**
@@ -166,7 +161,12 @@ function wrongForNewest(
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
-  if (given !== wanted && !mayPassForLater(scene, given, wanted))
+  // A rolled-back data directory may store only after a twin has begun, and then passes for the later one.
+  const isTwinNamed =
+    given.birth === "rollback" &&
+    given.ranBeside(wanted) &&
+    isNamed(scene, wanted, attempt.warning);
+  if (given !== wanted && !isTwinNamed && !mayPassForLater(scene, given, wanted))
     return `gave ${given}, although ${wanted} came later and has a backup`;
   const diverged =
     surelyDiverged(scene, given, startMs) ?? surelyDivergedByBackups(scene, given, startMs);
@@ -224,11 +224,18 @@ export function lostWrite(scene: Scene, life: Life, restored: Restored, atMs: nu
   return isLost ? undefined : passedWrite(scene, life, restored, claim.completeMs);
 }
 
-function wrongForRevision(scene: Scene, attempt: Attempt, revision: number): Finding {
+function wrongForRevision(
+  scene: Scene,
+  attempt: Attempt,
+  revision: number,
+  lives: readonly Life[],
+): Finding {
   const { name, startMs } = attempt;
   const restored = attempt.restored as Restored;
   if (restored.revision !== revision) return `gave revision ${restored.revision}, not ${revision}`;
-  if (scene.ledger.isHarmed(name)) return undefined;
+  const { atMs } = (lives[0] as Life).at(revision) as State;
+  const passed = passedRival(scene, attempt, lives, atMs);
+  if (passed !== undefined || scene.ledger.isHarmed(name)) return passed;
   const other = scene
     .livesOf(name)
     .find((life) => !life.had(restored) && isRevisionClaimed(scene, life, revision, startMs));

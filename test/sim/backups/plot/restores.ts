@@ -83,9 +83,11 @@ export class Restores {
     const flags = targetFlags(name, target);
     const isLookedUp = target.kind !== "key" && member === undefined && this.#random.chance(30);
     let ended = await (isLookedUp ? this.#job("newest", flags, [identity], wish) : restore(flags));
+    const warnings = [ended?.report.warning];
     if (isLookedUp && ended?.report.manifest) {
       const { storageFaultMs } = ended.program;
       ended = await restore(foundFlags(ended.report));
+      warnings.push(ended?.report.warning);
       if (ended) ended.program.storageFaultMs ||= storageFaultMs;
     }
     scene.files.remove(`${dataDir}-keys`);
@@ -93,7 +95,8 @@ export class Restores {
     // A key that was made meanwhile is no fault of the restore.
     if (!ended || (ended.report.reason === "KeyMissing" && this.#keys.changedMs >= startMs))
       return undefined;
-    const attempt = { ...ended, name, target, startMs, keys, bump, restored };
+    const warning = warnings.join(" ");
+    const attempt = { ...ended, warning, name, target, startMs, keys, bump, restored };
     const outcome = restored ? "done" : (ended.report.reason ?? "nothing stored");
     scene.world.count(`restore of ${target.kind}: ${outcome}`);
     if (restored === undefined) checkRefusal(scene, attempt);

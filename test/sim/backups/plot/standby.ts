@@ -86,7 +86,8 @@ export class Standby {
       const restored = takeRestored(scene, this.#dataDir);
       const startMs = this.#asked?.atMs ?? world.nowMs;
       const common = { name: this.name, keys: this.#keys.all, target: { kind: "newest" } } as const;
-      this.promotion = { ...common, program, startMs, bump, report, restored };
+      const { warning = "" } = report;
+      this.promotion = { ...common, program, startMs, bump, report, warning, restored };
       this.isEnded = true;
       // The story of a handover checks it.
       if (report.handover) return;
