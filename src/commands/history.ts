@@ -13,6 +13,7 @@ import {
 import { parseSource } from "./look-back/past/source.ts";
 import {
   type Author,
+  type ClusterIds,
   isDeletion,
   type KeyVersion,
   type Pages,
@@ -50,14 +51,14 @@ async function showHistory(run: CommandRun): Promise<number> {
     ? parseSource("from", flags.string("from"), (text) => screen.note(text))
     : undefined;
   if (flags.bool("who")) past.requireArchiveFor("--who");
-  const { pages, clusterId, remark } = await versionsFrom(from, run);
-  if (flags.bool("who") && clusterId === undefined) {
+  const { pages, ids, remark } = await versionsFrom(from, run);
+  if (flags.bool("who") && ids === undefined) {
     throw badArgs(
       "--who needs this cluster's history: set --from to one of its revisions or times",
     );
   }
-  const who = flags.bool("who") && clusterId ? await withAuthors(pages, clusterId, run) : undefined;
-  const hasTimes = past.knowsTimes && clusterId !== undefined;
+  const who = flags.bool("who") && ids ? await withAuthors(pages, ids, run) : undefined;
+  const hasTimes = past.knowsTimes && ids !== undefined;
   screen.table([
     ["REVISION", 10],
     ...(hasTimes ? [["TIME", 20] as const] : []),
@@ -68,7 +69,7 @@ async function showHistory(run: CommandRun): Promise<number> {
   ]);
   const counts = { versions: 0, deletions: 0 };
   for await (const page of who?.pages ?? pages) {
-    const times = hasTimes ? await past.timesOf(page, clusterId) : undefined;
+    const times = hasTimes ? await past.timesOf(page, ids) : undefined;
     for (const kv of page) {
       counts[isDeletion(kv) ? "deletions" : "versions"]++;
       showVersion(kv, times && (times.get(kv.modRevision) ?? 0), who?.authorOf(kv), run);
@@ -80,11 +81,11 @@ async function showHistory(run: CommandRun): Promise<number> {
   return 0;
 }
 
-/** `clusterId` is set if the revisions are those of the running cluster. */
+/** `ids` are set if the revisions are those of the running cluster. */
 async function versionsFrom(
   from: Source | undefined,
   { past, cluster, selection, screen }: CommandRun,
-): Promise<{ pages: Pages; clusterId?: string; remark?: string }> {
+): Promise<{ pages: Pages; ids?: ClusterIds; remark?: string }> {
   if (from?.kind === "backup" || from?.kind === "file") {
     const parts = past.read(from, false);
     async function* pages(): Pages {
@@ -92,11 +93,12 @@ async function versionsFrom(
     }
     return { pages: pages() };
   }
-  const { revision, clusterId } = await cluster().head(selection);
+  const { revision } = await cluster().head(selection);
+  const ids = await cluster().ids(selection);
   if (from === undefined) {
     const oldest = await cluster().oldestRevision(selection);
     const remark = `The history before revision ${oldest} is compacted. --from can read it from an archive.`;
-    return { pages: past.keptVersions(revision), clusterId, ...(oldest > 1 && { remark }) };
+    return { pages: past.keptVersions(revision), ids, ...(oldest > 1 && { remark }) };
   }
   const { origin, pages: first } = await past.state(from);
   const doubt = await past.foreignness(origin);
@@ -107,7 +109,7 @@ async function versionsFrom(
     yield* first;
     yield* later;
   }
-  return { pages: pages(), clusterId };
+  return { pages: pages(), ids };
 }
 
 /** `timeMs` is 0 if it is not known, and undefined if there is no column for it. */

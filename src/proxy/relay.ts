@@ -44,6 +44,15 @@ export function relayed(upstream: Upstream, shape: ServiceMethod): Method {
   return { kind: "stream", type: "server_stream", open };
 }
 
+function passOwnTrailers(
+  trailers: ReadonlyMap<string, string>,
+  call: UnaryCall | StreamCall,
+): void {
+  for (const [name, value] of trailers) {
+    if (/^quoin-[\w-]+=[ -~]*$/.test(`${name}=${value}`)) call.setTrailer(name, value);
+  }
+}
+
 function relayUnary(upstream: Upstream, request: Uint8Array, call: UnaryCall): void {
   let answer = emptyBytes;
   const sink: CallSink = {
@@ -51,7 +60,11 @@ function relayUnary(upstream: Upstream, request: Uint8Array, call: UnaryCall): v
     message: (bytes) => {
       answer = bytes;
     },
-    end: (failure) => (failure ? call.fail(failure.status, failure.message) : call.respond(answer)),
+    end: (failure, trailers) => {
+      passOwnTrailers(trailers, call);
+      if (failure) call.fail(failure.status, failure.message);
+      else call.respond(answer);
+    },
   };
   const passed = new UpstreamCall(upstream, headOf(call), sink, request);
   call.onCancel = () => passed.cancel();
@@ -69,9 +82,7 @@ function relayStream(upstream: Upstream, call: StreamCall, onlyRequest?: Uint8Ar
       if (!passed.isCongested) call.resume();
     },
     end: (failure, trailers) => {
-      for (const [name, value] of trailers) {
-        if (/^quoin-[\w-]+=[ -~]*$/.test(`${name}=${value}`)) call.setTrailer(name, value);
-      }
+      passOwnTrailers(trailers, call);
       if (failure) call.fail(failure.status, failure.message);
       else call.end();
     },

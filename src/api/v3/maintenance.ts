@@ -61,13 +61,21 @@ const alarmMethod = (ctx: ApiContext): Method =>
     { access: (r) => (r.action === rpcpb.AlarmAction.GET ? "user" : "root") },
   );
 
-/** Waits out a snapshot install, so that index and revision belong together. */
+/**
+ * Waits out a snapshot install, so that index and revision belong together. A trailer has the data's
+ * ID unless that is late, so that any user's `undo` can recognise another cluster's backup.
+ */
 const statusMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     rpcpb.decodeStatusRequest,
-    (_request, reply) => {
-      ctx.member.state.whenWhole(() => reply(undefined, rpcpb.encodeStatusResponse(status(ctx))));
+    (_request, reply, _bytes, call) => {
+      const { state } = ctx.member;
+      state.whenWhole(() => {
+        const { id, isLate } = state.backend.meta.identity ?? {};
+        if (id && !isLate) call.setTrailer("quoin-data-id", id);
+        reply(undefined, rpcpb.encodeStatusResponse(status(ctx)));
+      });
     },
     { access: "user", onLearner: () => true },
   );

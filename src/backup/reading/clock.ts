@@ -7,7 +7,7 @@
  */
 
 import type { quoinpb } from "../../proto/index.ts";
-import type { ArchiveContents, ArchivedHistory, ArchiveStretch } from "../archive/contents.ts";
+import type { ArchivedHistory, ArchiveStretch } from "../archive/contents.ts";
 import { decodeFrame, SegmentDamage } from "../archive/frames.ts";
 import type { ArchiveStore, Segment } from "../archive/names.ts";
 import { DamagedSegment, framesOf } from "../archive/read.ts";
@@ -29,11 +29,12 @@ export class ArchiveClock {
   /** By the segment's key. They have at most two steps for each second of the archive. */
   readonly #steps = new Map<string, readonly ClockStep[]>();
 
-  constructor(store: ArchiveStore, { histories }: ArchiveContents, clusterId: string) {
+  /** `histories` are those of one cluster, oldest first. */
+  constructor(store: ArchiveStore, histories: readonly ArchivedHistory[]) {
     this.#store = store;
-    this.#stretches = histories
-      .filter(({ clusterID }) => BigInt(`0x${clusterID}`) === BigInt(`0x${clusterId}`))
-      .flatMap((history) => history.stretches.map((stretch) => [history, stretch] as const));
+    this.#stretches = histories.flatMap((history) =>
+      history.stretches.map((stretch) => [history, stretch] as const),
+    );
   }
 
   /** The second in which the revision was made, in milliseconds. 0 if it is not known. */

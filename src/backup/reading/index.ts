@@ -1,11 +1,6 @@
 /** What a program needs that reads backups and the archive without restoring them. */
 
-export {
-  type ArchiveContents,
-  type ArchiveStore,
-  readArchive,
-  readBatches,
-} from "../archive/index.ts";
+export { type ArchiveStore, readBatches } from "../archive/index.ts";
 export type { ArchiveTarget } from "../archive-types.ts";
 export { Keyring } from "../encryption/keyring.ts";
 export { BackupError } from "../errors.ts";
@@ -14,6 +9,7 @@ export { checkEmpty } from "../flags/typed.ts";
 export { FlagValues } from "../flags/values.ts";
 export { type Job, Steps, uriOf } from "../job.ts";
 export { soleCluster } from "../look-up/names.ts";
+export { readGraph } from "../look-up/target.ts";
 export { assertKey, clusterPrefix } from "../object-keys.ts";
 export type { BackupChoice } from "../options.ts";
 export { assertMatches, assertSpace, fetchSnapshot } from "../restore/fetch.ts";
@@ -21,4 +17,11 @@ export { findSource } from "../restore/source.ts";
 export { destinationFrom, openDestination } from "../storage/destination.ts";
 export { decompressed } from "../stream.ts";
 export { ArchiveClock } from "./clock.ts";
+export {
+  type ClusterIds,
+  idsOf,
+  type OwnHistories,
+  type OwnSearch,
+  ownHistories,
+} from "./own-histories.ts";
 export { type LoggedSpan, loggedSpans } from "./spans.ts";

@@ -5,11 +5,13 @@
  * is a backup on which a history's log can be replayed.
  */
 
-import { type ArchivedHistory, readArchive } from "../archive/index.ts";
+import type { ArchivedHistory } from "../archive/index.ts";
 import type { ArchiveStore } from "../archive/names.ts";
 import { isSameLog } from "../graph/index.ts";
 import type { Job } from "../job.ts";
+import { readGraph } from "../look-up/target.ts";
 import { awaitSegment, waitFor } from "../look-up/waiting.ts";
+import { type OwnSearch, ownHistories } from "./own-histories.ts";
 
 /** A replay of this history can begin at the revision `after`, and continue through `through`. */
 export interface LoggedSpan {
@@ -18,10 +20,7 @@ export interface LoggedSpan {
   readonly through: number;
 }
 
-interface SpanSearch {
-  readonly clusterId: string;
-  /** Default: the cluster's last history. */
-  readonly history: string | undefined;
+interface SpanSearch extends OwnSearch {
   /** The archiver gets two intervals to store this revision. */
   readonly revision: number;
 }
@@ -32,14 +31,13 @@ interface SpanSearch {
  */
 export async function loggedSpans(
   store: ArchiveStore,
-  { clusterId, history, revision }: SpanSearch,
+  { revision, ...search }: SpanSearch,
   job: Job,
 ): Promise<LoggedSpan[]> {
   const readLine = async (): Promise<ArchivedHistory[]> => {
-    const { histories } = await readArchive(store);
-    const own = histories.filter((it) => BigInt(`0x${it.clusterID}`) === BigInt(`0x${clusterId}`));
-    const last = own.findLast(({ id }) => (history ?? id) === id);
-    return own.filter((it) => last !== undefined && isSameLog(it, last));
+    const { histories } = ownHistories(await readGraph(store), search);
+    const last = histories.findLast(({ id }) => (search.history ?? id) === id);
+    return histories.filter((it) => last !== undefined && isSameLog(it, last));
   };
   const line = await readLine();
   const last = line.at(-1);

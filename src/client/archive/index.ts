@@ -5,7 +5,7 @@
 import * as quoinpb from "../../proto/gen/quoinpb.ts";
 import type { CallOptions, Calls } from "../calls.ts";
 import { RpcError } from "../errors.ts";
-import type { Method } from "../methods.ts";
+import { type Method, methods } from "../methods.ts";
 import { serverStream, type Trailers } from "../stream.ts";
 
 export {
@@ -119,6 +119,20 @@ export interface SnapshotPosition {
 /** The histories that the snapshot's data descends from, nearest first. */
 export const snapshotPast = (trailers: Trailers): string[] =>
   trailers.get("quoin-past")?.split(",") ?? [];
+
+/**
+ * The ID of the cluster's data, from a trailer of Status, which every user may call. Undefined if
+ * the ID is late, and for etcd and older releases.
+ */
+export async function dataIdOf(client: Calls, options: CallOptions): Promise<string | undefined> {
+  let id: string | undefined;
+  // Only a stream reports its trailers, and on the wire a unary call is a stream of one message.
+  const answers = serverStream(client, methods.status, {}, options, (trailers) => {
+    id = trailers.get("quoin-data-id");
+  });
+  await Array.fromAsync(answers);
+  return id;
+}
 
 /** Reads Snapshot's trailers. Undefined if they come from etcd or an older release. */
 export function snapshotPosition(trailers: Trailers): SnapshotPosition | undefined {

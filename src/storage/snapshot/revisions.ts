@@ -2,8 +2,8 @@
 
 import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Disk, Row } from "../../ports/index.ts";
-import { mvccpb, ProtoError } from "../../proto/index.ts";
-import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";
+import { mvccpb, ProtoError, type quoinpb } from "../../proto/index.ts";
+import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { damaged } from "./bolt/leaf.ts";
 import { BoltReader } from "./bolt/reader.ts";
 
@@ -37,8 +37,17 @@ export class SnapshotRevisions implements AsyncDisposable {
   }
 
   /** 0 if it was never compacted. */
+  async #meta(): Promise<BackendMeta> {
+    return metaOfBucket((await Array.fromAsync(this.rows("meta"))).flat());
+  }
+
+  /** The record of the data's ID. Undefined for a snapshot of etcd or of an older release. */
+  async identity(): Promise<quoinpb.Identity | undefined> {
+    return (await this.#meta()).identity;
+  }
+
   async compactRevision(): Promise<number> {
-    const meta = metaOfBucket((await Array.fromAsync(this.rows("meta"))).flat());
+    const meta = await this.#meta();
     return Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);
   }
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
-import { backupsOf, replaceData, save } from "../../process/command-line/rig.ts";
+import { backupsOf, dryRun, replaceData, save } from "../../process/command-line/rig.ts";
 import { Site } from "../../process/undo/rig.ts";
 import { startProxy } from "../proxy/rig.ts";
 
@@ -49,6 +49,21 @@ for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
     assert.equal((await backupsOf(site)).length, 1);
   });
 
+  test(`a restore refuses an emptied ${program.name} that has kept its --lineage`, async () => {
+    await using site = await Site.start(program);
+    const flags = "--lineage=orders --schedule=prod/nightly --keep-last=1";
+    for (const key of "abc") await site.put({ key });
+    await save(site, flags);
+    await replaceData(site);
+    // Retention deletes the line's first backup, so the second must repeat its record.
+    for (const key of "xy") {
+      await site.put({ key });
+      await save(site, flags);
+      assert.equal((await dryRun(site, "", 3)).reason, "AmbiguousSource");
+    }
+    assert.equal((await backupsOf(site)).length, 2);
+  });
+
   for (const [steps, what] of [
     ["xy3", "the same compaction and other data"],
     ["xyz", "no compaction"],
@@ -63,6 +78,16 @@ for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
     });
   }
 }
+
+test("undo through the gRPC proxy recognises another cluster's backup by its ID", async (t) => {
+  await using site = await Site.start(quoin);
+  await site.put({ owner: "staging" });
+  await save(site);
+  await replaceData(site);
+  const { url } = await startProxy(t, quoin, "grpc-proxy", [site.member.endpoint]);
+  const undo = "quoin undo owner --to=backup:newest --storage=backups --apply";
+  assert.match((await site.run(undo, 1, url)).stderr, /data with the ID .* add --other-cluster/);
+});
 
 test("a save through the gRPC proxy, which tells no ID, continues its line", async (t) => {
   await using site = await Site.start(quoin);

@@ -25,10 +25,11 @@ export async function statesWithoutUser(source: Source, run: CommandRun): Promis
     throw badArgs("--by needs the history, so --to must be a revision or a time");
   }
   past.requireArchiveFor("--by");
+  const ids = await cluster().ids(selection);
   const after = await past.ownRevision(source);
   const oldest = await cluster().oldestRevision(selection);
   const { origin, pages } = await past.state({ kind: "now" });
-  const { revision: through, clusterId = "" } = origin;
+  const { revision: through } = origin;
   if (after > through)
     throw badArgs(`--to is revision ${after}, but the cluster has only reached ${through}`);
   const keptAfter = Math.max(after, oldest);
@@ -37,7 +38,7 @@ export async function statesWithoutUser(source: Source, run: CommandRun): Promis
   await digest.addAll(pages);
   const wanted = await past.without({
     user,
-    clusterId,
+    ...ids,
     after,
     through,
     keptAfter,
@@ -45,7 +46,7 @@ export async function statesWithoutUser(source: Source, run: CommandRun): Promis
   });
   // The replay took a while, and nobody knows who has written meanwhile.
   const now = await past.state({ kind: "now" });
-  if (now.origin.clusterId !== clusterId || now.origin.revision < through) {
+  if (now.origin.clusterId !== ids.clusterId || now.origin.revision < through) {
     const text = "the cluster was restored meanwhile. Nothing was changed. Run the command again";
     throw new CommandError(exitCode.error, text);
   }

@@ -5,7 +5,7 @@ import { plural } from "../../print/text.ts";
 import { UndoPlan } from "../../undo/plan.ts";
 import { RevisionSet } from "../../undo/revisions.ts";
 import type { CommandRun } from "../command.ts";
-import type { Author, KeyVersion, Pages } from "../past/types.ts";
+import type { Author, ClusterIds, KeyVersion, Pages } from "../past/types.ts";
 import { VersionDigest } from "./digest.ts";
 
 /** A digest of each is held, and their revisions must fit into one question to a Job. */
@@ -22,7 +22,7 @@ export interface AuthoredPages {
 /** Reads all pages first, so that the replay covers only their revisions. */
 export async function withAuthors(
   pages: Pages,
-  clusterId: string,
+  ids: ClusterIds,
   { past, scratch, screen }: CommandRun,
 ): Promise<AuthoredPages> {
   const held = new UndoPlan(scratch);
@@ -41,7 +41,7 @@ export async function withAuthors(
   }
   const revisions = new RevisionSet();
   for (const revision of Float64Array.from(unsorted).sort()) revisions.add(revision);
-  for await (const part of authors.size > 0 ? past.authored(String(revisions), clusterId) : []) {
+  for await (const part of authors.size > 0 ? past.authored(String(revisions), ids) : []) {
     if (part.kind !== "authored") continue;
     for (const [at, digest] of part.page.map(digestOf).entries()) {
       if (authors.has(digest)) authors.set(digest, part.authors[at]);

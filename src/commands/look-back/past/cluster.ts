@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandError, exitCode } from "../../../cli/index.ts";
+import { dataIdOf } from "../../../client/archive/index.ts";
 import {
   type Client,
   isEtcdError,
@@ -11,7 +12,7 @@ import {
   type rpcpb,
   WatchCanceledError,
 } from "../../../client/index.ts";
-import type { KeyState, KeyVersion, Selection } from "./types.ts";
+import type { ClusterIds, KeyState, KeyVersion, Selection } from "./types.ts";
 
 /** How often a read goes on after its stream broke, without getting any further. */
 const resumesMax = 5;
@@ -44,6 +45,19 @@ export class LiveCluster {
     const request = { key: rangeOf(selection).key, countOnly: true };
     const { header } = await this.#client.kv.range(request, { signal: this.#signal });
     return { revision: header?.revision ?? 0, clusterId: (header?.clusterId ?? 0n).toString(16) };
+  }
+
+  async ids(selection: Selection): Promise<ClusterIds> {
+    // This read comes first, because it renews an expired login.
+    const { clusterId } = await this.head(selection);
+    const dataId = await dataIdOf(this.#client, { signal: this.#signal }).catch(
+      (error: unknown) => {
+        // Some releases of etcd tell their status only to root. They have no such ID.
+        if (isEtcdError(error, "PermissionDenied")) return undefined;
+        throw error;
+      },
+    );
+    return { clusterId, dataId };
   }
 
   async memberIds(): Promise<string[]> {

@@ -6,6 +6,7 @@ import type { LiveCluster } from "./cluster.ts";
 import type {
   AnswerPart,
   AskStorage,
+  ClusterIds,
   KeyState,
   KeyVersion,
   Pages,
@@ -32,6 +33,8 @@ export class Past implements AsyncDisposable {
   readonly #o: PastOptions;
   /** The answers that are not read to their end. */
   readonly #open = new AsyncDisposableStack();
+  /** One command may look the same target up several times. */
+  readonly #shownWarnings = new Set<string>();
   #knowsTimes: boolean;
 
   constructor(options: PastOptions) {
@@ -101,8 +104,8 @@ export class Past implements AsyncDisposable {
     return this.#ask({ kind: "export", source, selection: this.#o.selection });
   }
 
-  authored(revisions: string, clusterId: string): AsyncIterable<AnswerPart> {
-    return this.#ask({ kind: "authors", revisions, clusterId, selection: this.#o.selection });
+  authored(revisions: string, ids: ClusterIds): AsyncIterable<AnswerPart> {
+    return this.#ask({ kind: "authors", revisions, ...ids, selection: this.#o.selection });
   }
 
   without(changes: UserChanges): Promise<KeyState> {
@@ -117,7 +120,7 @@ export class Past implements AsyncDisposable {
     throw new CommandError(
       exitCode.error,
       `the archive cannot tell this cluster's revision at ${target.time}. That time is before the archive's start or its last gap, ` +
-        "after its end, or the clocks disagreed. Name a time that quoin backup list shows, or a revision, which history --who shows",
+        "after its end, the clocks disagreed, or several stored clusters may be this one. Name a time that quoin backup list shows, or a revision, which history --who shows",
     );
   }
 
@@ -128,10 +131,10 @@ export class Past implements AsyncDisposable {
   }
 
   /** Milliseconds since the epoch, or 0 where the archive does not know. A failure is only a warning. */
-  async timesOf(page: readonly KeyVersion[], clusterId: string): Promise<Map<number, number>> {
+  async timesOf(page: readonly KeyVersion[], ids: ClusterIds): Promise<Map<number, number>> {
     const revisions = [...new Set(page.map((kv) => kv.modRevision))];
     try {
-      const parts = this.#knowsTimes ? this.#ask({ kind: "times", revisions, clusterId }) : [];
+      const parts = this.#knowsTimes ? this.#ask({ kind: "times", revisions, ...ids }) : [];
       for await (const part of parts) {
         if (part.kind !== "times") continue;
         return new Map(revisions.map((revision, i) => [revision, part.timesMs[i] ?? 0]));
@@ -145,18 +148,25 @@ export class Past implements AsyncDisposable {
   }
 
   /** Why the state may be of another cluster than the running one. Undefined if it is not. */
-  async foreignness({ name, clusterId, memberIds }: StateOrigin): Promise<string | undefined> {
+  async foreignness({
+    name,
+    clusterId,
+    dataId,
+    memberIds,
+  }: StateOrigin): Promise<string | undefined> {
     const cluster = this.#o.cluster();
     const doubt = "It is from another cluster, or from before a restore.";
     if (memberIds !== undefined) {
-      const own = await cluster.memberIds();
-      if (memberIds.some((id) => own.includes(id))) return undefined;
-      return `${name} has none of this cluster's members. ${doubt}`;
+      const members = await cluster.memberIds();
+      if (!memberIds.some((id) => members.includes(id)))
+        return `${name} has none of this cluster's members. ${doubt}`;
     }
-    const own = (await cluster.head(this.#o.selection)).clusterId;
-    if (clusterId === undefined || BigInt(`0x${clusterId}`) === BigInt(`0x${own}`))
-      return undefined;
-    return `${name} has cluster ID ${clusterId}, and this cluster has ${own}. ${doubt}`;
+    const own = await cluster.ids(this.#o.selection);
+    if (clusterId !== undefined && BigInt(`0x${clusterId}`) !== BigInt(`0x${own.clusterId}`))
+      return `${name} has cluster ID ${clusterId}, and this cluster has ${own.clusterId}. ${doubt}`;
+    if (dataId !== undefined && own.dataId !== undefined && dataId !== own.dataId)
+      return `${name} has data with the ID ${dataId}, and this cluster's has ${own.dataId}. ${doubt}`;
+    return undefined;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -167,8 +177,8 @@ export class Past implements AsyncDisposable {
   async #revisionOf(source: Target | { kind: "now" }): Promise<number | undefined> {
     if (source.kind !== "time") return source.kind === "now" ? 0 : source.revision;
     await this.#requireArchive(source);
-    const { clusterId } = await this.#o.cluster().head(this.#o.selection);
-    for await (const part of this.#ask({ kind: "locate", time: source.time, clusterId })) {
+    const ids = await this.#o.cluster().ids(this.#o.selection);
+    for await (const part of this.#ask({ kind: "locate", time: source.time, ...ids })) {
       if (part.kind === "origin") return part.origin.revision;
     }
     return undefined;
@@ -207,8 +217,11 @@ export class Past implements AsyncDisposable {
     const { ask, screen } = this.#o;
     for await (const part of ask(question)) {
       if (part.kind === "progress") screen.progress(part);
-      else if (part.kind === "warning") screen.note(part.text);
-      else yield part;
+      else if (part.kind !== "warning") yield part;
+      else if (!this.#shownWarnings.has(part.text)) {
+        this.#shownWarnings.add(part.text);
+        screen.note(part.text);
+      }
     }
   }
 }

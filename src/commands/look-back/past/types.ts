@@ -1,6 +1,9 @@
 // The states and versions that the commands read, and the questions that a storage answers.
 
+import type { ClusterIds } from "../../../backup/reading/index.ts";
 import type { mvccpb } from "../../../client/index.ts";
+
+export type { ClusterIds };
 
 /** One version of a key. A deletion has version 0, and its revision in `modRevision`. */
 export type KeyVersion = mvccpb.KeyValue;
@@ -29,12 +32,11 @@ export type Snapshot =
 export type Source = { readonly kind: "now" } | Target | Snapshot;
 
 /** Where a state comes from. IDs are hexadecimal. */
-export interface StateOrigin {
+export interface StateOrigin extends Partial<ClusterIds> {
   /** Such as "the cluster", or a backup's URI. */
   readonly name: string;
   readonly revision: number;
   readonly time?: string;
-  readonly clusterId?: string;
   readonly backupKey?: string;
   /** For a snapshot file, which does not record its cluster's ID. */
   readonly memberIds?: readonly string[];
@@ -60,9 +62,8 @@ export interface Author {
 }
 
 /** One user's changes of the running cluster, in the revisions after `after`, through `through`. */
-export interface UserChanges {
+export interface UserChanges extends ClusterIds {
   readonly user: string;
-  readonly clusterId: string;
   readonly after: number;
   readonly through: number;
   readonly keptAfter: number;
@@ -98,18 +99,17 @@ export type Question =
   /** One `export`, and then the snapshot's `bytes`. */
   | { readonly kind: "export"; readonly source: Target | Snapshot; readonly selection: Selection }
   /** `authored` for those of the revisions, written as `7,9-12`, that the archive has. Others may be among them. */
-  | {
+  | ({
       readonly kind: "authors";
       readonly revisions: string;
       readonly selection: Selection;
-      readonly clusterId: string;
-    }
+    } & ClusterIds)
   /** One `origin`, and then the `keys` as they would be without these changes. */
   | ({ readonly kind: "without"; readonly selection: Selection } & UserChanges)
   /** One `origin` if the archive knows this cluster's revision at that time without a replay. */
-  | { readonly kind: "locate"; readonly time: string; readonly clusterId: string }
+  | ({ readonly kind: "locate"; readonly time: string } & ClusterIds)
   /** One `times`. */
-  | { readonly kind: "times"; readonly revisions: readonly number[]; readonly clusterId: string };
+  | ({ readonly kind: "times"; readonly revisions: readonly number[] } & ClusterIds);
 
 export type AnswerPart =
   | { readonly kind: "versions" | "keys"; readonly page: readonly KeyVersion[] }

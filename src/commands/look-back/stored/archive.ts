@@ -3,6 +3,7 @@
 import {
   type ArchiveTarget,
   type BackupChoice,
+  idsOf,
   type Job,
   readBatches,
 } from "../../../backup/reading/index.ts";
@@ -40,12 +41,13 @@ export interface ArchiveSearch {
 }
 
 async function find(target: ArchiveTarget, { choice, history, job }: ArchiveSearch) {
-  const { store, resolved } = await findTarget(
+  const { store, resolved, warnings } = await findTarget(
     choice,
     { ...(history && { history }), ...target },
     job,
   );
   assert(resolved !== undefined, "a target is resolved or refused");
+  for (const warning of warnings) job.logger.warn(warning);
   return { store, resolved };
 }
 
@@ -91,7 +93,7 @@ export class ReplayedArchive implements AsyncDisposable {
         `The writes from ${uncertain.from} to ${uncertain.to} have no exact times. This state is from before them.`,
       );
     }
-    const origin = { name: "the archive", revision, time, clusterId: resolved.history.clusterID };
+    const origin = { name: "the archive", revision, time, ...idsOf(resolved.history) };
     return new ReplayedArchive(origin, replay, { ...search, history }, () =>
       discardReplay(replay, machine, dir),
     );

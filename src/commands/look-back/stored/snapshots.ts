@@ -105,7 +105,9 @@ async function* checked(
 
 async function* opened(path: string, described: Described, read: SnapshotReader): Parts {
   await using file = await SnapshotRevisions.open(createDisk(), path, described.name);
-  yield* read(file, described);
+  // The data has its own ID, so this also works without a manifest, and for an older tool's backup.
+  const { id, isLate } = (await file.identity()) ?? {};
+  yield* read(file, { ...described, ...(id && !isLate && { dataId: id }) });
 }
 
 export async function* readSnapshot(

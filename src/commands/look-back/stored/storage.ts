@@ -6,6 +6,7 @@ import {
   type ArchiveStore,
   type BackupChoice,
   BackupError,
+  type ClusterIds,
   checkEmpty,
   clusterPrefix,
   destinationFrom,
@@ -14,8 +15,11 @@ import {
   Keyring,
   loggedSpans,
   named,
+  type OwnHistories,
+  type OwnSearch,
   openDestination,
-  readArchive,
+  ownHistories,
+  readGraph,
   Steps,
   soleCluster,
 } from "../../../backup/reading/index.ts";
@@ -38,6 +42,11 @@ interface StorageOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly scratch: Scratch;
   readonly signal: AbortSignal;
+}
+
+/** The times of the running cluster with these IDs. */
+interface OwnClock extends ClusterIds, Omit<OwnHistories, "histories"> {
+  readonly clock: ArchiveClock;
 }
 
 const progressEveryMs = 500;
@@ -65,7 +74,7 @@ export class LocalStorage implements Disposable {
   readonly #countGarbage = garbageCounter(garbageBytesMax, () => this.#collect({ type: "major" }));
   #progress: AnswerPart | undefined;
   #job: Promise<Job> | undefined;
-  #clock: { readonly clusterId: string; readonly clock: ArchiveClock } | undefined;
+  #clock: OwnClock | undefined;
 
   constructor(options: StorageOptions) {
     this.#o = options;
@@ -77,7 +86,8 @@ export class LocalStorage implements Disposable {
     try {
       for await (const part of this.#answer(question)) {
         signal.throwIfAborted();
-        for (const text of this.#warnings.splice(0)) yield { kind: "warning", text };
+        for (const text of this.#warnings.splice(0))
+          yield { kind: "warning", text: inOwnTerms(text) };
         if ("page" in part) this.#countGarbage(garbageOf(part.page));
         yield part;
       }
@@ -90,23 +100,23 @@ export class LocalStorage implements Disposable {
   async *#answer(question: Question): AsyncGenerator<AnswerPart> {
     const { scratch } = this.#o;
     if (question.kind === "times") {
-      const clock = await this.#clockOf(question.clusterId);
+      const { clock, warnings } = await this.#clockOf(question);
+      this.#warnings.push(...warnings);
       const timesMs: number[] = [];
       for (const revision of question.revisions) timesMs.push(await clock.timeOf(revision));
       return yield { kind: "times", timesMs };
     }
     if (question.kind === "locate") {
-      const clock = await this.#clockOf(question.clusterId);
-      const revision = await clock.revisionAt(Date.parse(question.time));
-      if (revision !== undefined)
-        yield { kind: "origin", origin: { name: "the archive", revision } };
-      return;
+      const { clock, isAmbiguous, warnings } = await this.#clockOf(question);
+      // Without an answer the command replays the log, and that lookup asks which cluster is meant.
+      const revision = isAmbiguous ? undefined : await clock.revisionAt(Date.parse(question.time));
+      if (revision === undefined) return;
+      this.#warnings.push(...warnings);
+      return yield { kind: "origin", origin: { name: "the archive", revision } };
     }
-    if (question.kind === "authors")
-      return yield* readAuthors(question, this.#own(question.clusterId));
-    if (question.kind === "without") {
-      return yield* readWithout(question, this.#own(question.clusterId), scratch);
-    }
+    if (question.kind === "authors") return yield* readAuthors(question, this.#own(question));
+    if (question.kind === "without")
+      return yield* readWithout(question, this.#own(question), scratch);
     const { source, selection } = question;
     const exported = exporter(selection, (rows) =>
       this.#onRead(
@@ -136,6 +146,11 @@ export class LocalStorage implements Disposable {
     return this.#o.flags.string("history") || undefined;
   }
 
+  #ownSearch({ clusterId, dataId }: ClusterIds): OwnSearch {
+    const lineage = this.#o.flags.string("lineage") || undefined;
+    return { clusterId, dataId, lineage, history: this.#history };
+  }
+
   /** For rows that are in no part of the answer. */
   #onRead(garbageBytes: number): void {
     this.#o.signal.throwIfAborted();
@@ -154,10 +169,10 @@ export class LocalStorage implements Disposable {
     );
   }
 
-  #own(clusterId: string): OwnArchive {
+  #own(ids: ClusterIds): OwnArchive {
     return {
       spans: async (revision) => {
-        const search = { clusterId, history: this.#history, revision };
+        const search = { ...this.#ownSearch(ids), revision };
         return loggedSpans(await this.#store(), search, await this.#open());
       },
       open: (history, revision) => this.#replayed({ kind: "revision", revision }, history),
@@ -240,13 +255,13 @@ export class LocalStorage implements Disposable {
     return { ...(await this.#open()), prefix: clusterPrefix(namespace, name) };
   }
 
-  async #clockOf(clusterId: string): Promise<ArchiveClock> {
-    if (this.#clock?.clusterId !== clusterId) {
-      const store = await this.#store();
-      const catalog = await readArchive(store);
-      this.#clock = { clusterId, clock: new ArchiveClock(store, catalog, clusterId) };
-    }
-    return this.#clock.clock;
+  async #clockOf({ clusterId, dataId }: ClusterIds): Promise<OwnClock> {
+    if (this.#clock?.clusterId === clusterId && this.#clock.dataId === dataId) return this.#clock;
+    const store = await this.#store();
+    const search = this.#ownSearch({ clusterId, dataId });
+    const { histories, ...doubts } = ownHistories(await readGraph(store), search);
+    this.#clock = { clusterId, dataId, ...doubts, clock: new ArchiveClock(store, histories) };
+    return this.#clock;
   }
 
   [Symbol.dispose](): void {
@@ -263,7 +278,11 @@ function explained(error: unknown): unknown {
     error.name === "ReplayError" ||
     "syscall" in error;
   if (!isExpected) return error;
-  // Those messages are worded for a restore.
-  const text = goMessageOf(error).replace(/Nothing was restored( from it)?/, "Nothing was changed");
-  return new CommandError(exitCode.error, text);
+  return new CommandError(exitCode.error, inOwnTerms(goMessageOf(error)));
 }
+
+/** The messages of a lookup are worded for a restore. */
+const inOwnTerms = (text: string): string =>
+  text
+    .replace(/Nothing was restored( from it)?/, "Nothing was changed")
+    .replaceAll(" --key=", " backup:");
