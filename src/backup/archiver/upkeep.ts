@@ -59,7 +59,7 @@ const keysEveryMs = 10_000;
 const retryMs = { first: 2000, max: 10 * 60_000 };
 
 /** What the upkeep has learned about a writer's history. It begins anew with each writer. */
-interface Findings {
+interface HistoryFindings {
   /** Up to here, what other programs have stored in the history was compared with the members' log. */
   checked: HistoryEnd;
   /** A new base is due unless one has this entry or a later one. */
@@ -97,7 +97,7 @@ export class Upkeep implements UpkeepRequests {
   readonly #job: Job;
   readonly #wake = new Wake();
   /** A poll may outlast its writer, and must not change the findings of the next. */
-  readonly #findings = new WeakMap<SegmentWriter, Findings>();
+  readonly #findings = new WeakMap<SegmentWriter, HistoryFindings>();
   /** `ask` was called, or the keys have changed, so the next poll does not wait for its pause. */
   #isAsked = false;
   /** By performance.now(), which begins at 0. Each base prunes too. */
@@ -127,7 +127,7 @@ export class Upkeep implements UpkeepRequests {
     this.ask();
   }
 
-  #findingsOf(writer: SegmentWriter): Findings {
+  #findingsOf(writer: SegmentWriter): HistoryFindings {
     const known = this.#findings.get(writer);
     if (known !== undefined) return known;
     const { opened } = writer;
