@@ -15,6 +15,7 @@ export const backupUsage = `  --level backups --seed N [--without FAULT,...] [--
     the family switchovers has handovers in place of restores, recoveries and promotions
     the family pairs has two sides that serve alternately, get lost and look up how to start again
     the family defaults has no --lineage or --schedule, plain has no archive, and upgrades begins without IDs
+    the family weeks lasts from two to about ten weeks, with nights in which nothing runs
     mutants: ${backupMutants.map(({ name }) => name).join(", ")}`;
 
 /** Why the flags would not test what they ask for, or undefined. */

@@ -15,6 +15,8 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
   (it) => `${it}/restores/rollbacks/wipes/twins/2`,
 );
 
+const weekSeeds = ["4", "11", "defaults/12", "defaults/16", "plain/39"].map((it) => `weeks/${it}`);
+
 const onceFailed = [
   "1798791193706",
   "1798791710714",
@@ -23,7 +25,7 @@ const onceFailed = [
   "plain/restores/rollbacks/wipes/twins/defaults/1798783312371",
 ];
 
-for (const seed of [...handoverSeeds, ...pairSeeds, ...setUpSeeds, ...onceFailed]) {
+for (const seed of [...handoverSeeds, ...pairSeeds, ...setUpSeeds, ...weekSeeds, ...onceFailed]) {
   test(`backups keep every rule with seed ${seed}`, async () => {
     const o = await simulator.run(seed);
     assert.ok(o.failure === undefined, backupFailureReport(o));

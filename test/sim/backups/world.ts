@@ -40,7 +40,7 @@ export class Actor {
 }
 
 export interface Timer {
-  readonly atMs: number;
+  atMs: number;
   readonly order: number;
   readonly actor: Actor | undefined;
   /** Undefined once it is cancelled. */
@@ -92,6 +92,12 @@ export class World {
   /** Never resolves if the actor dies first. */
   sleep(ms: number, actor?: Actor): Promise<void> {
     return new Promise((resolve) => this.after(ms, actor, resolve));
+  }
+
+  /** Lets time pass without any event. No program or member may run, because all timers are put off. */
+  skip(ms: number): void {
+    this.nowMs += ms;
+    for (const timer of this.#heap) timer.atMs += ms;
   }
 
   /** Resolves to false if the condition has not come true in time. */

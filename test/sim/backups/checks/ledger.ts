@@ -7,7 +7,7 @@ import { type Image, type Life, type State, writesIn } from "../model/life.ts";
 import { imageIn } from "../model/snapshot.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
-import { checkDeletion } from "./retention.ts";
+import { checkDeletion, checkLogDeletion } from "./retention.ts";
 
 interface Stored {
   readonly key: string;
@@ -128,6 +128,7 @@ export class Ledger {
     object.goneMs ??= world.nowMs;
     const backup = this.#backupOf(key);
     if (backup) checkDeletion(this.#scene, backup, by);
+    if ("continues" in object) checkLogDeletion(this.#scene, object as StoredRecord, by);
   }
 
   /** Harm to a manifest counts as harm to its backup. */

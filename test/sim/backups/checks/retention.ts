@@ -3,12 +3,19 @@
 import type { Life } from "../model/life.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
+import { dayMs } from "../swarm.ts";
 import { timeText } from "../world.ts";
-import { isListed, type StoredBackup } from "./ledger.ts";
+import { isListed, type StoredBackup, type StoredRecord, type StoredSegment } from "./ledger.ts";
 import { haveIds } from "./lines.ts";
+
+const weekMs = 7 * dayMs;
+/** Weeks begin on Mondays, and 1 January 1970 was a Thursday. */
+const weekOf = (ms: number): number => Math.floor((ms + 3 * dayMs) / weekMs);
 
 const isScheduled = ({ manifest }: StoredBackup): boolean =>
   manifest !== undefined && manifest.archive?.extra === undefined;
+
+const isSaved = ({ by }: StoredBackup): boolean => by.name.startsWith("save");
 
 /** Whether a rolled-back data directory had a lower revision, at its first backup, than the storage had of its parent. */
 function hasSurelyForked({ ledger }: Scene, life: Life): boolean {
@@ -24,28 +31,44 @@ function hasSurelyForked({ ledger }: Scene, life: Life): boolean {
 
 /** Whether the programs of `life` may count the backups of `other` as their own. */
 function standsFor(scene: Scene, life: Life, other: Life): boolean {
+  const found = new Set([life]);
+  // A set's iterator also visits what is added meanwhile.
+  for (const it of found) {
+    if (it === other || (other.isCopy && other.descent.includes(it))) return true;
+    for (const earlier of predecessorsOf(scene, it)) found.add(earlier);
+  }
+  return false;
+}
+
+/** The lives that this one may have replaced, or that it may pass for. */
+function predecessorsOf(scene: Scene, life: Life): Life[] {
   const { birth, parent, endpoints } = life;
-  if (life === other || (other.isCopy && other.descent.includes(life))) return true;
-  if (parent === undefined) return false;
-  if (birth === "rollback") return !hasSurelyForked(scene, life) && standsFor(scene, parent, other);
+  if (parent === undefined) return [];
+  if (birth === "rollback") return hasSurelyForked(scene, life) ? [] : [parent];
   const isReplaced = (candidate: Life): boolean =>
     candidate.endpoints === endpoints
       ? candidate.isRelatedTo(life) || !scene.swarm.hasDefaults
       : scene.ledger.handedOver.has(candidate);
-  return scene.lives.slice(0, life.id).some((it) => isReplaced(it) && standsFor(scene, it, other));
+  return scene.lives.slice(0, life.id).filter(isReplaced);
 }
 
-/** A cluster deletes another one's backups only if it has replaced that, and even then leaves the last one. */
+/** The lives that ran at the program's endpoints while it did. */
+const livesOfProgram = (scene: Scene, name: string, by: Program): Life[] =>
+  scene
+    .livesOf(name)
+    .filter(
+      (life) =>
+        life.endMs >= by.startMs &&
+        by.command.args.some((flag) => life.endpoints.some((url) => flag.includes(url))),
+    );
+
+/** A cluster deletes another one's backups only if it has replaced that, and leaves the last one for a week. */
 function checkOwner(scene: Scene, backup: StoredBackup, by: Program): void {
-  const { world, ledger } = scene;
+  const { world, ledger, clocks } = scene;
   const { life, name, key, manifest } = backup;
   const lives = scene.livesOf(name);
   if (!manifest || backup.by === by || ledger.isHarmed(name) || !haveIds(scene, lives)) return;
-  const own = lives.filter(
-    (candidate) =>
-      candidate.endMs >= by.startMs &&
-      by.command.args.some((flag) => candidate.endpoints.some((url) => flag.includes(url))),
-  );
+  const own = livesOfProgram(scene, name, by);
   const fail = (how: string): void =>
     world.fail(
       "retention keeps to its line",
@@ -56,7 +79,47 @@ function checkOwner(scene: Scene, backup: StoredBackup, by: Program): void {
   // A data directory whose rollback was not detected shares a line with its parent.
   const isShared = lives.some((it) => it.birth === "rollback" && [it, it.parent].includes(life));
   const isLast = !ledger.backups.some((it) => it.life === life && it.goneMs === undefined);
-  if (isLast && !isShared && scene.clocks.faults.length === 0) fail("the last backup of");
+  const isInWeek = world.nowMs < life.endMs + weekMs - clocks.toleranceMs;
+  if (isLast && isInWeek && !isShared && clocks.faults.length === 0) fail("the last backup of");
+}
+
+/** The record of a history goes last, so its deletion stands for that of the whole log. */
+export function checkLogDeletion(scene: Scene, record: StoredRecord, by: Program): void {
+  const { world, ledger, clocks, swarm } = scene;
+  const { life, name, key } = record;
+  if (ledger.isHarmed(name) || !haveIds(scene, scene.livesOf(name))) return;
+  const fail = (how: string): void =>
+    world.fail("retention keeps a log that can be used", `${by.name} deleted ${key}, ${how}`);
+  const segments = ledger.segments.filter((it) => key.includes(it.history) && !it.isMerged);
+  const own = livesOfProgram(scene, name, by);
+  const isOwn = [record, ...segments].some((stored) =>
+    own.some((it) => standsFor(scene, it, stored.life) || it.firstOfId === stored.life.firstOfId),
+  );
+  if (isOwn || own.length === 0) return;
+  const base = ledger
+    .intactBackups(name, by.startMs)
+    .find(({ manifest }) => manifest?.archive?.histories.some((it) => key.includes(it)));
+  if (base !== undefined) fail(`although ${life} has the base ${base.key}`);
+  // Under one schedule, a log without a base may go with the window.
+  const keptMs = Math.min(dayMs, swarm.windowMs) - 60_000;
+  const lastMs = segments.at(-1)?.storedMs ?? record.storedMs;
+  if (world.nowMs < Math.min(lastMs, life.endMs) + keptMs && clocks.faults.length === 0)
+    fail(`although ${life} has stored into it at ${timeText(lastMs)}`);
+}
+
+/** Whether it is the last verified backup of one of the last weeks, even if all later saves count. */
+function isOfLastWeeks({ ledger, swarm, clocks }: Scene, backup: StoredBackup): boolean {
+  const later = ledger.backups.filter(
+    (it) =>
+      it.name === backup.name && it !== backup && it.image.takenMs >= backup.image.takenMs - 15_000,
+  );
+  const weeks = new Set(later.filter(isSaved).map(({ image }) => weekOf(image.takenMs)));
+  return (
+    backup.manifest?.verified !== undefined &&
+    clocks.faults.length === 0 &&
+    weeks.size < swarm.keepWeekly &&
+    !weeks.has(weekOf(backup.image.takenMs))
+  );
 }
 
 /** The rules go by true ages, whatever the clock of the Job that deletes. */
@@ -69,11 +132,11 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   if (clocks.during(backup.by.startMs, backup.storedMs).length > 0) return;
   // One whose Job has died is described by its claim, and counts too. An archiver's base does not count.
   const newer = ledger.backups.filter(
-    ({ name, by: job, image }) =>
-      name === backup.name &&
-      job.name.startsWith("save") &&
+    (other) =>
+      other.name === backup.name &&
+      isSaved(other) &&
       // A Job reads its clock just before its snapshot begins, so two snapshots of one moment have no order.
-      image.takenMs >= takenMs - clocks.toleranceMs,
+      other.image.takenMs >= takenMs - clocks.toleranceMs,
   );
   // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
   const times = ledger.intactBackups(backup.name, world.nowMs).map(({ image }) => image.takenMs);
@@ -83,7 +146,7 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   const slackMs = backup.storedMs - backup.by.startMs + clocks.hasteMs(stepMs);
   const isYoung = world.nowMs - takenMs < swarm.maxAgeMs - slackMs;
   const isAmongLast = newer.length <= swarm.keepLast && clocks.faults.length === 0;
-  if (!isYoung && !isAmongLast) return;
+  if (!isYoung && !isAmongLast && !isOfLastWeeks(scene, backup)) return;
   world.fail(
     "retention keeps what its rules say",
     `${by.name} deleted ${backup.key} of ${timeText(takenMs)}, with ${newer.length - 1} newer ones`,
@@ -111,14 +174,16 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
     0,
     ...lives.map((it) => (it.isCopy && it.parent === life ? it.endMs : 0)),
   );
-  // Without an ID, a rolled-back data directory can pass for its parent until its log differs.
+  // A rolled-back data directory can pass for its parent, and what it stores meanwhile stays in the parent's line.
+  // Without an ID, that lasts until its log differs. A member without a quorum may only lag.
+  // A Job that began before the rollback may compare the member with a listing from before it.
+  const mayPass = ({ manifest, by }: StoredBackup): boolean =>
+    !haveIds(scene, [life]) || manifest?.possiblyStale === true || by.startMs < life.startMs;
   const lineOf = (backup: StoredBackup | undefined) => backup?.manifest?.origin?.line?.id;
   const isOfParent = (backup: StoredBackup): boolean =>
-    life.birth === "rollback" &&
-    !haveIds(scene, [life]) &&
-    lineOf(backup) !== lineOf(intact.at(-1));
+    life.birth === "rollback" && mayPass(backup) && lineOf(backup) !== lineOf(intact.at(-1));
   // A log that has lost its record and its bases has no known owner, so nobody may delete it. With a base,
-  // it passes to the schedule of that base. A save keeps that for a day, which is longer than any story.
+  // it passes to the schedule of that base. A save keeps that for a day, which is longer than this story.
   const isOwned = (history: string): boolean =>
     !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
   const old = intact
@@ -135,4 +200,62 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   const found = old ?? oldLog;
   if (found !== undefined)
     world.fail("retention bounds the storage", `${found.key} of ${timeText(found.storedMs)} stays`);
+}
+
+/** Call it after calm days that began at `calmMs`, and have lasted well over a week. */
+export function checkLeaks(scene: Scene, life: Life, calmMs: number): void {
+  const { world, ledger, clocks } = scene;
+  // Damage can hide whose an object is, and a wrong clock can date it days ahead. Both keep it.
+  if (ledger.isHarmed(life.owner.name) || clocks.faults.some((it) => it.errorMs > dayMs)) return;
+  const found = abandonedLog(scene, life, calmMs) ?? outdatedObject(scene, life, calmMs);
+  if (found === undefined) return;
+  const what = `${found.key} of ${found.life}, stored at ${timeText(found.storedMs)}`;
+  world.fail("retention does not leak", `${what}, stays`);
+}
+
+/** A segment of another cluster of this name, which has ended and has had no backup for days. */
+function abandonedLog({ world, ledger }: Scene, life: Life, calmMs: number) {
+  const hasHadBackups = ({ firstOfId }: Life): boolean =>
+    ledger.backups.some(
+      (it) =>
+        it.life.firstOfId === firstOfId && (it.goneMs ?? world.nowMs) > world.nowMs - 2 * dayMs,
+    );
+  return ledger.segments.find(
+    (it) =>
+      it.name === life.owner.name &&
+      it.goneMs === undefined &&
+      it.life.endMs <= calmMs &&
+      !hasHadBackups(it.life),
+  );
+}
+
+/** The life, and then those that it has surely replaced by restores and recoveries in place. */
+function replacedChain(scene: Scene, life: Life): Life[] {
+  if (life.birth === "rollback" || !haveIds(scene, [life])) return [];
+  const before = scene.lives.findLast((it) => it.id < life.id && it.endpoints === life.endpoints);
+  return [life, ...(before?.isRelatedTo(life) ? replacedChain(scene, before) : [])];
+}
+
+/** A backup or a segment of the cluster, or of one that it has replaced, that no rule keeps. */
+function outdatedObject(scene: Scene, life: Life, calmMs: number) {
+  const { world, ledger, swarm } = scene;
+  const chain = replacedChain(scene, life);
+  // The longest step between two backups passes for a clock's jump, and makes each rule that much late.
+  const stepMs = swarm.keepWeekly > 0 ? weekMs : 0;
+  const inGrace = chain.filter((it) => it !== life && it.endMs > calmMs - stepMs);
+  const keptMs = Math.max(swarm.maxAgeMs, swarm.isArchived ? swarm.windowMs : 0);
+  const limitMs = world.nowMs - 2 * keptMs - 2 * dayMs;
+  const isOld = (object: StoredBackup | StoredSegment): boolean =>
+    chain.includes(object.life) && object.goneMs === undefined && object.storedMs < limitMs;
+  // The rules keep their backups beside the last one of each life whose week has not ended.
+  const last = ledger
+    .intactBackups(life.owner.name, world.nowMs)
+    .filter((it) => chain.includes(it.life) && isScheduled(it))
+    .slice(-(swarm.keepLast + inGrace.length));
+  const isKept = (backup: StoredBackup): boolean =>
+    last.includes(backup) ||
+    inGrace.includes(backup.life) ||
+    (swarm.keepWeekly > 0 && weekOf(backup.storedMs) >= weekOf(world.nowMs) - swarm.keepWeekly);
+  const backup = ledger.backups.find((it) => it.manifest && isOld(it) && !isKept(it));
+  return backup ?? ledger.segments.find(isOld);
 }

@@ -107,6 +107,11 @@ export class Life {
     return [this, ...(this.parent?.descent ?? [])];
   }
 
+  /** The life whose data directories it has, through any number of rollbacks. Both have one ID. */
+  get firstOfId(): Life {
+    return this.birth === "rollback" && this.parent ? this.parent.firstOfId : this;
+  }
+
   /** Whether it began on a copied disk, beside its original. */
   get isCopy(): boolean {
     return this.birth === "rollback" && this.endpoints !== this.parent?.endpoints;

@@ -61,6 +61,11 @@ export class Storage {
     this.#objects.delete(key);
   }
 
+  /** Removes a backup with its records. */
+  loseAll(artifact: string): void {
+    for (const key of this.#objects.keys()) if (key.startsWith(artifact)) this.lose(key);
+  }
+
   /** The storage as one program sees it. After `signal` aborts, it can only delete. */
   open(program: Program, signal: AbortSignal | undefined): Destination {
     const ask = async <T>(request: Request, work: () => T): Promise<T> => {

@@ -139,13 +139,14 @@ export class Site {
   }
 
   #flags(key: number | undefined): string[] {
-    const { keepLast, maxAgeMs, hasProofs, hasDefaults } = this.#scene.swarm;
+    const { keepLast, keepWeekly, maxAgeMs, hasProofs, hasDefaults } = this.#scene.swarm;
     const { name, lineage } = this.owner;
     return [
       ...this.connectionFlags,
       ...(hasDefaults ? [] : [`--lineage=${lineage}`, `--schedule=${name}-often`]),
       ...["--compression=none", "--scratch-dir=/scratch"],
       ...[`--keep-last=${keepLast}`, `--max-age=${maxAgeMs}ms`],
+      ...(keepWeekly > 0 ? [`--keep-weekly=${keepWeekly}`] : []),
       `--verify=${hasProofs ? "Restore" : "Checksum"}`,
       ...this.#keys.storingFlags(key),
     ];

@@ -28,7 +28,7 @@ export class Transitions {
   get byFault(): Partial<Record<FaultKind, () => Promise<void>>> {
     return {
       "clean-stops": () => this.#hibernate(),
-      restores: () => (this.#random.chance(50) ? this.#restoreInPlace() : this.#recreate()),
+      restores: () => (this.#random.chance(50) ? this.restoreInPlace() : this.recreate()),
       recoveries: () => this.#goBack("recovery", this.#random.pick([0, 300, 5000])),
       rollbacks: () => this.#goBack("rollback", this.#random.pick([300, 8000, 8000, 20_000])),
       wipes: () => this.#wipe(),
@@ -100,7 +100,7 @@ export class Transitions {
     return { birth: "restore", restored, isOfArchive: false };
   }
 
-  async #restoreInPlace(): Promise<void> {
+  async restoreInPlace(): Promise<void> {
     const { site, restores } = this.#stage;
     const { name } = site.owner;
     const seed =
@@ -110,7 +110,7 @@ export class Transitions {
   }
 
   /** The site is lost, and its manifests are applied again: under its name, or under the one before. */
-  async #recreate(): Promise<void> {
+  async recreate(): Promise<void> {
     const stage = this.#stage;
     const random = this.#random;
     const { owner } = stage.site;
