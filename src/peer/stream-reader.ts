@@ -137,7 +137,7 @@ export class MessageStreamReader {
   }
 
   #read(sent: ClientRequest, response: IncomingMessage): void {
-    const { times, limits, metrics, faults, identity } = this.#settings;
+    const { clock, times, limits, metrics, faults, identity } = this.#settings;
     const ends = { local: identity.localId, remote: this.#from };
     const decoder = new StreamDecoder(this.#kind, ends, limits.messageBytes);
     this.#isOpen = true;
@@ -145,8 +145,14 @@ export class MessageStreamReader {
     this.#status.isRefused = false;
     this.#status.activate();
     this.#events.opened();
-    sent.setTimeout(times.readTimeoutMs, () => {
-      this.#cut(new Error("nothing received within the read timeout"));
+    const { socket } = response;
+    socket.setTimeout(times.readTimeoutMs).on("timeout", () => {
+      // After a pause of this process, timers run before I/O. The socket may hold forwarded writes, which nobody repeats.
+      const { bytesRead } = socket;
+      clock.soon(() => {
+        if (this.#request !== sent || socket.bytesRead !== bytesRead) return;
+        this.#cut(new Error("nothing received within the read timeout"));
+      });
     });
     response.on("data", (chunk: Buffer) => {
       if (this.#request !== sent) return;

@@ -63,7 +63,8 @@ export class StreamWriter {
   /** Nothing is written from when the socket's buffer fills up until it has drained. */
   #isFull = false;
   #cancelTick: Cancel | undefined;
-  #tickedAtMs = 0;
+  /** The last write, or the last tick of a full socket, which the kernel keeps sending. */
+  #sentAtMs = 0;
 
   constructor(kind: StreamKind, to: MemberId, settings: Settings, onLost: () => void) {
     this.#kind = kind;
@@ -78,13 +79,13 @@ export class StreamWriter {
   }
 
   /**
-   * Whether this process has stood still for so long that the peer, which got no keep-alive, has closed the stream.
+   * Whether this process has stood still for so long that the peer, which got no keep-alive, closes the stream.
    * After a pause, clients' requests can be handled before the socket reports that. Raft never repeats a forwarded
    * write, so it would be lost. A full socket has kept sending during the pause.
    */
   #hasTimedOut(): boolean {
     const { clock, times } = this.#settings;
-    return !this.#isFull && clock.nowMs() - this.#tickedAtMs > times.readTimeoutMs;
+    return !this.#isFull && clock.nowMs() - this.#sentAtMs > times.readTimeoutMs;
   }
 
   /** Replaces the current connection. The response must have sent headers for a chunked body. */
@@ -164,6 +165,7 @@ export class StreamWriter {
     const socket = this.#socket;
     if (socket === undefined || socket.destroyed) return; // the close event will follow
     closeChunk(bytes);
+    this.#sentAtMs = this.#settings.clock.nowMs();
     this.#settings.metrics.sent(this.#to, bytes.byteLength - chunkHead - chunkTail);
     if (!socket.write(bytes)) this.#isFull = true;
   }
@@ -175,13 +177,11 @@ export class StreamWriter {
   #tick(response: ServerResponse, last: Stall | undefined): void {
     const { clock, times } = this.#settings;
     const everyMs = Math.ceil(Math.min(times.readTimeoutMs, times.writeTimeoutMs) / 3);
-    this.#tickedAtMs = clock.nowMs();
+    this.#sentAtMs = clock.nowMs();
     this.#cancelTick = clock.after(everyMs, () => {
       if (this.#response !== response) return;
-      if (this.#hasTimedOut()) {
-        response.destroy();
-        return;
-      }
+      // The peer's read timeout ends this stream. If this side closed it first, the peer would take it for dead.
+      if (this.#hasTimedOut()) return;
       if (!this.#isFull) {
         this.#write(this.#encoder.heartbeat(chunkHead, chunkTail));
         this.#tick(response, undefined);

@@ -113,7 +113,21 @@ test("after a long pause of the writer's process, an idle stream takes no messag
   t.mock.method(clock, "nowMs", () => wokenAtMs);
   assert.equal(writer.isOpen, false);
   clock.advance(20_000);
-  assert.equal(outgoing.destroyed, true);
+  assert.equal(writer.isOpen, false);
+  // The peer would take a closed stream for the end of this process.
+  assert.equal(outgoing.destroyed, false);
+});
+
+test("a pause counts from the stream's last message, and not from its last keep-alive", async (t) => {
+  const { writer, clock, outgoing, got, read } = await fullStream(t, "http");
+  while (got.length === 0) await read(1);
+  await holds(() => outgoing.socket?.writableNeedDrain === false);
+  clock.advance(tickMs - 1);
+  writer.send(append(1, 1, 10));
+  writer.flush();
+  const wokenAtMs = clock.nowMs() + 4900;
+  t.mock.method(clock, "nowMs", () => wokenAtMs);
+  assert.equal(writer.isOpen, true);
 });
 
 test("commit notices do not push a window of appends out of a full stream's queue", async (t) => {
