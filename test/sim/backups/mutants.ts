@@ -201,7 +201,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "backups.length > 0 ? backups : lines.map(({ newest }) => newest)",
     put: "lines.flatMap((it) => it.states)",
     diesOf: /does not leak/,
-    seed: "weeks/1",
+    seed: "weeks/recoveries/3380",
   },
   {
     name: "only-named-lines-expire",
@@ -210,7 +210,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "for (const later of found) {",
     put: "for (const later of lines) {",
     diesOf: /does not leak/,
-    seed: "weeks/1",
+    seed: "weeks/plain/562.2",
   },
   {
     name: "earlier-log-stays",

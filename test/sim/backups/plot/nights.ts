@@ -68,9 +68,9 @@ export class Nights {
     const earlier = ledger.backups.filter(
       ({ life, goneMs }) => goneMs === undefined && life.firstOfId !== site.life.firstOfId,
     );
-    // Retention takes care of those that the cluster has replaced.
+    // Users seldom delete what the cluster has replaced, because retention takes care of that.
     const elsewhere = earlier.filter(({ life }) => life.endpoints !== site.life.endpoints);
-    const chosen = this.#random.pick(elsewhere.length > 0 ? elsewhere : earlier);
+    const chosen = this.#random.pick(this.#random.chance(20) ? earlier : elsewhere);
     if (chosen === undefined || ledger.goodBackups(site.life, world.nowMs).length === 0) return;
     const lives = scene.lives.filter((it) => it.firstOfId === chosen.life.firstOfId);
     world.note("plot", `the user deletes the backups of ${lives}`);
