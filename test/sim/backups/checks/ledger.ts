@@ -116,6 +116,8 @@ export class Ledger {
       const backup = this.#backupOf(key);
       const manifest = JSON.parse(Buffer.from(bytes).toString());
       if (backup) Object.assign(backup, { manifest, manifestMs: world.nowMs });
+      const { lineage, ancestors = [], origin } = manifest as Manifest;
+      world.note(by.name, `records line ${origin?.line?.id}, lineage ${lineage} [${ancestors}]`);
     }
     if (verbose || !(segment || key.endsWith(".json"))) world.note(by.name, `stores ${key}`);
   }

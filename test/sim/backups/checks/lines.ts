@@ -2,10 +2,11 @@
 // either way, "may" is true and "must" is false, and then both answers pass.
 
 import { basename } from "node:path";
+import type { LineRecord } from "../../../../src/backup/types.ts";
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import type { Attempt } from "./attempt.ts";
-import { isListed } from "./ledger.ts";
+import { isListed, type StoredBackup } from "./ledger.ts";
 
 /**
  * The archive's design guarantees that an archiver holds at most two segments: one under way, and one filling.
@@ -172,16 +173,25 @@ export function hasResumed({ ledger, lives }: Scene, name: string): boolean {
 }
 
 /**
- * Whether a life has saved into its parent's line before it could detect that it was a fork, and a data directory from that
- * time was restored by a rollback. It has all of that line, just as the original of a copied disk does.
- * That explains only a refusal which names the returned directory, and only until a user has chosen.
+ * Whether a rolled-back data directory has stored under an earlier line or lineage, after one of its ancestors had
+ * left that. The storage then shows an earlier cluster that is still alive, just as it does beside a copied disk.
+ * That explains only a refusal which names one of those two lines. For the newest state, it ends with a user's choice.
  */
-export function hasReturned(scene: Scene, { name, startMs, report }: Attempt): boolean {
-  const leftBy = (life: Life): string[] => recordedLines(scene, life).slice(0, -1);
-  const named = contenders(scene, name, startMs).filter((it) => isNamed(scene, it, report.message));
-  return named.some((life) => {
-    const left = life.descent.filter((it) => it !== life).flatMap(leftBy);
-    return life.birth === "rollback" && recordedLines(scene, life).some((it) => left.includes(it));
+export function hasReturned(scene: Scene, { name, target, startMs, report }: Attempt): boolean {
+  const lives = target.kind === "newest" ? contenders(scene, name, startMs) : scene.livesOf(name);
+  const backups = scene.ledger.backups.filter((it) => it.name === name && isListed(it));
+  const lineOf = ({ manifest }: StoredBackup) => manifest?.origin?.line as LineRecord;
+  const named = backups.filter(({ life }) => isNamed(scene, life, report.message));
+  const isOfNamedLine = (backup: StoredBackup): boolean =>
+    named.some((it) => lineOf(it).id === lineOf(backup).id);
+  return backups.some((returned, at) => {
+    const { life, manifest } = returned;
+    if (life.birth !== "rollback" || !lives.includes(life)) return false;
+    const hadLeft = (left: StoredBackup): boolean =>
+      life.descent.includes(left.life) &&
+      (lineOf(left).since > lineOf(returned).since ||
+        left.manifest?.ancestors?.includes(manifest?.lineage ?? "") === true);
+    return backups.slice(0, at).some((it) => hadLeft(it) && [it, returned].some(isOfNamedLine));
   });
 }
 

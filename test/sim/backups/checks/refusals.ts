@@ -11,6 +11,7 @@ import {
   hasReturned,
   hasUnrelated,
   haveIds,
+  mayBeMisdated,
   mayHaveDiverged,
   mayHaveSuccessor,
   shownLives,
@@ -140,6 +141,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
   if (target.kind === "newest" && hasUnrelated(scene, name, startMs)) return true;
+  if (hasReturned(scene, attempt)) return true;
   const records = ledger.records.filter((it) => it.name === name);
   // Without its record, a history has lost its descent, unless its bases have an ID. A lookup of a revision needs no order of histories.
   const lacksRecord =
@@ -152,7 +154,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   const isLost = ({ history, last }: (typeof differing)[number]): boolean =>
     ledger.segments.some((it) => it.history === history && it.last === last && it.harmedMs);
   if (target.kind === "newest") {
-    if (differing.some(isLost) || hasReturned(scene, attempt)) return true;
+    if (differing.some(isLost)) return true;
     // A life that has handed over is the newest of its name until a later one can be restored.
     const restorable = lives.findLastIndex((it) => scene.claims.lastOf(it, startMs));
     if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
@@ -191,7 +193,10 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   const has = (candidate: Life): boolean =>
     candidate.startMs - clocks.toleranceMs <= timeMs &&
     timeMs <= endOf(candidate) + clocks.toleranceMs;
+  // A wrong clock can date the start or the end of a cluster that really ran beside the one with the time.
+  const hasMisdatedRival = mayBeMisdated(scene, startMs) && lives.filter(has).some(hasDiverged);
   return (
+    hasMisdatedRival ||
     lives.filter(has).length > 1 ||
     (Math.max(lives.length, records.length) > 1 && clocks.wasShownBlindly(timeMs))
   );

@@ -66,7 +66,11 @@ async function checkHealing(stage: Stage): Promise<void> {
     // The checks have judged that refusal. The status names the history that ends it.
     const isOther = attempt?.restored && !site.life.had(attempt.restored);
     const isAdvised = attempt?.report.message.includes("Another history went on beside it");
-    if (attempt?.report.reason === "AmbiguousSource" || isAdvised || isOther) {
+    // While this cluster has no usable base, the refusal can be about another cluster's damaged log.
+    const isAboutOther = scene.ledger.segments.some(
+      (it) => it.harmedMs && it.life !== site.life && attempt?.report.message.includes(it.history),
+    );
+    if (attempt?.report.reason === "AmbiguousSource" || isAdvised || isOther || isAboutOther) {
       const target = { kind: "newest", history: site.status?.history ?? "" } as const;
       attempt = await restores.run({ name, target, ...only });
     }
@@ -77,8 +81,12 @@ async function checkHealing(stage: Stage): Promise<void> {
     if (scene.ledger.backups.some((it) => it.harmedMs && message.includes(`${it.key} is `)))
       site.save();
     // A damaged manifest keeps its size and time, so the archiver sees it only at its hourly reading.
-    const decayed = scene.ledger.backups.find((it) => it.harmedMs && message.includes(it.key));
-    if (decayed?.harmedMs && attempt?.report.reason === "NoVerifiedBackup")
+    const hasNoBase =
+      attempt?.report.reason === "NoVerifiedBackup" || /no usable base/.test(message);
+    const decayed = scene.ledger.backups.findLast(
+      (it) => it.harmedMs && (it.life === site.life || message.includes(it.key)),
+    );
+    if (decayed?.harmedMs && hasNoBase)
       await world.sleep(Math.max(0, decayed.harmedMs + hourMs - world.nowMs));
     // The next round of upkeep finds what an archiver with another key has left.
     const isEarly = tries === 0 && attempt?.report.reason === "KeyMissing";
