@@ -69,6 +69,8 @@ export interface MemberOptions extends MemberFlags {
   readonly checkpointRows?: number | undefined;
   /** Budget of Raft's log in memory; undefined: 64 MiB. What is older is read from the disk. */
   readonly raftLogBytes?: number;
+  /** A start holds this much of the committed log in memory, and replays the rest. Default: `raftLogBytes`. */
+  readonly replayAboveBytes?: number;
   /** Minimum limit on the log kept for a follower. Default: 256 MiB. Simulations use less. */
   readonly keptLogBytes?: number | undefined;
   /** Limits for the log on a small disk. Undefined on a large disk. */

@@ -88,11 +88,14 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   let engine = { dir, backend: await openBackend(o, p, dir) };
   const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
+  const logBytes = o.raftLogBytes ?? defaultLogBytes;
   const { wal, contents: found } = await Wal.open(
     {
       ...walOptions(p),
       readsOldEntries: histories.length > 0,
-      appliedBytes: o.raftLogBytes ?? defaultLogBytes,
+      appliedBytes: logBytes,
+      // --force-new-cluster examines every entry that is not applied.
+      committedBytes: o.forceNewCluster === true ? undefined : (o.replayAboveBytes ?? logBytes),
     },
     walDir,
     (valid) => chooseMarker(valid, reached, snapshotter, snapDir),
@@ -162,7 +165,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     "cluster-id": hexId(clusterId),
     "local-member-id": hexId(nodeId),
     "commit-index": bootState.hardState.commit,
-    "applied-index": bootState.applied,
+    "applied-index": appliedIndex,
   });
   return {
     memberId: nodeId,
@@ -277,6 +280,7 @@ function raftBoot(contents: WalContents, backend: Backend): BootState {
     confState: confState ?? emptyBoot.confState,
     base: { index: base.index, term: base.term },
     entries,
-    applied: appliedIndex,
+    // The Raft loop applies the entries up to `base` before it lets Raft run.
+    applied: index(Math.max(appliedIndex, base.index)),
   };
 }

@@ -66,9 +66,10 @@ export async function refuseOldLog(o: Dirs, p: Files, meta: BackendMeta): Promis
   const isOfRestore = (m: WalSnapshot): boolean =>
     m.index === meta.appliedIndex && m.term === firstTerm;
   // The log can be read only from its newest marker, which a crash in an install leaves ahead of the engine.
-  const { contents } = await readLog(p.disk, walDir, (all) =>
-    all.some(isOfRestore) ? (all.at(-1) as WalSnapshot) : refuse(),
-  );
+  const choose = (all: readonly WalSnapshot[]) =>
+    all.some(isOfRestore) ? (all.at(-1) as WalSnapshot) : refuse();
+  const limits = { committedBytes: 0 };
+  const { contents } = await readLog(p.disk, walDir, choose, 0, limits);
   if (written === undefined) return false;
   if (contents.hardState.term === firstTerm) return true;
   // The log has been used. If it is the restore's own, an older release has started the member.

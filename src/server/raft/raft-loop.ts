@@ -14,6 +14,7 @@ import type {
 import { EntryType, MessageType } from "../../core/raft/index.ts";
 import type { Index, MemberId } from "../../core/types.ts";
 import { hexId, noMember } from "../../core/types.ts";
+import { assert } from "../../lib/assert.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, FaultPoint, Faults, Logger } from "../../ports/index.ts";
 import type { Wal } from "../../storage/wal/index.ts";
@@ -80,6 +81,9 @@ const aloneEntries = 1;
 /** A follower forwards a batch in one message, which must fit into a peer's queue. */
 const batchBytes = 4 << 20;
 
+/** A replay reads this much of the WAL at a time. */
+const replayBytes = 1 << 20;
+
 function nextBatch(proposals: readonly Uint8Array[], from: number): readonly Uint8Array[] {
   let to = from;
   let bytes = 0;
@@ -94,6 +98,8 @@ export class RaftLoop {
   #proposals: Uint8Array[] = [];
   #scheduled = false;
   #stopped = false;
+  /** Raft's log begins above the applied index, so Raft may have an outdated membership and must not run. */
+  #isReplaying: boolean;
   #cancelTick: Cancel = () => undefined;
   #nextTickMs = 0;
   /** Readys on their way to the disk, oldest first. */
@@ -116,7 +122,9 @@ export class RaftLoop {
   constructor(options: RaftLoopOptions) {
     this.#deps = options;
     this.#node = options.node;
-    this.#leader = options.node.status().leader;
+    const { leader, applied } = options.node.status();
+    this.#leader = leader;
+    this.#isReplaying = options.applier.appliedIndex < applied;
   }
 
   /** Must be called once, before any other method. */
@@ -140,11 +148,37 @@ export class RaftLoop {
     );
   }
 
-  /** Starts ticking, and begins to apply the log's committed entries before it returns. */
-  start(): void {
+  /** Starts ticking, begins to apply the log's committed entries, and calls `started`. A replay comes first. */
+  start(started: () => void): void {
+    if (this.#isReplaying) {
+      this.#replay(started).catch((error: unknown) => {
+        if (!this.#stopped) this.#deps.onFatal(errorOf(error));
+      });
+      return;
+    }
     this.#nextTickMs = this.#deps.clock.nowMs() + this.#deps.tickMs;
     this.#armTick();
     this.pump();
+    started();
+  }
+
+  /** Applies the committed entries that the boot has left on disk (src/server/raft/DESIGN.md#the-replay). */
+  async #replay(started: () => void): Promise<void> {
+    const { applier, wal } = this.#deps;
+    const last = this.#node.status().applied;
+    while (applier.appliedIndex < last) {
+      const after = applier.appliedIndex;
+      const part = await wal.read({ after, last, maxBytes: replayBytes });
+      if (this.#stopped) return;
+      assert(part !== undefined && part.entries.length > 0, `the log lacks entry ${after + 1}`);
+      applier.enqueue(part.entries);
+      applier.run();
+      await applier.drained();
+      // An applier that has failed keeps its backlog.
+      if (this.#stopped || applier.backlog > 0) return;
+    }
+    this.#isReplaying = false;
+    this.start(started);
   }
 
   /** Stops sending and writing. Resolves when the write in progress has ended. */
@@ -174,7 +208,7 @@ export class RaftLoop {
   }
 
   step(messages: readonly Message[]): void {
-    if (this.#stopped) return;
+    if (this.#stopped || this.#isReplaying) return;
     const isFull = this.#isFull();
     for (const m of messages) {
       if (isFull && m.type === MessageType.MsgApp) continue;
@@ -223,7 +257,7 @@ export class RaftLoop {
 
   /** Passes queued proposals to Raft and handles all its Readys. */
   pump(): void {
-    if (this.#stopped) return;
+    if (this.#stopped || this.#isReplaying) return;
     this.#flushProposals();
     while (!this.#stopped && this.#asleep === 0 && this.#node.hasReady()) {
       this.#handle(this.#node.ready());

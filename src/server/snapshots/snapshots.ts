@@ -182,6 +182,8 @@ export class Snapshots {
       this.#deps.wal.segmentCount >= this.#segmentsKept + segmentsBetweenCuts ||
       this.#isOverBudget();
     if (!enough || applied === this.#cutAt) return;
+    // The start's replay still reads the log, and the terms of its entries are not known.
+    if (applied < this.#deps.firstIndex() - 1) return;
     this.#cutAt = applied;
     this.#cutMs = nowMs;
     this.#cutSavedBytes = this.#deps.wal.savedBytes - this.#deps.wal.bytesFrom(applied);

@@ -1,5 +1,6 @@
 // Replays the WAL at startup into entries, hard state and snapshot markers.
 
+import { entryBytes } from "../../core/raft/index.ts";
 import type { Entry, HardState, LogPosition } from "../../core/raft/types.ts";
 import type { Index, MemberId, Term } from "../../core/types.ts";
 import { replaceMemberAdvice } from "../../lib/advice.ts";
@@ -23,6 +24,8 @@ interface ReadLimits {
   readonly shrink?: (entry: Entry) => Entry;
   /** Of the entries below `reached`, only about this many bytes are kept. Default: all above the marker. */
   readonly appliedBytes?: number | undefined;
+  /** The same for all committed entries. The caller must read the others again, by `positions`. */
+  readonly committedBytes?: number | undefined;
 }
 
 /** Entries are dropped in batches, because each drop moves the others. */
@@ -196,20 +199,24 @@ class Log {
     } else {
       this.#entries.length = place;
     }
-    const { shrink, appliedBytes = Number.POSITIVE_INFINITY } = this.#limits;
+    const { shrink, appliedBytes = Infinity, committedBytes = Infinity } = this.#limits;
     this.#entries.push(shrink?.(entry) ?? entry);
     this.lastIndex = entry.index;
-    this.#newBytes += entry.data.byteLength;
-    if (this.#newBytes > dropShare * appliedBytes) this.#dropApplied(appliedBytes);
+    this.#newBytes += entryBytes(entry);
+    if (this.#newBytes <= dropShare * Math.min(appliedBytes, committedBytes)) return;
+    this.#newBytes = 0;
+    this.#dropBelow(this.#reached, appliedBytes);
+    const canReadAgain = this.positions.first <= Math.max(this.#reached, this.#received);
+    if (canReadAgain) this.#dropBelow(this.lastIndex, committedBytes);
   }
 
-  /** An entry below `reached` may still be replaced by a later record, unless it is committed. */
-  #dropApplied(keptBytes: number): void {
-    this.#newBytes = 0;
+  /** An entry below `limit` may still be replaced by a later record, unless it is committed. */
+  #dropBelow(limit: number, keptBytes: number): void {
+    if (keptBytes === Infinity) return;
     const entries = this.#entries;
-    let count = Math.min(this.#reached, this.#hardState.commit, this.lastIndex) - 1 - this.#base;
+    let count = Math.min(limit, this.#hardState.commit, this.lastIndex) - 1 - this.#base;
     for (let bytes = 0; count > 0; count--) {
-      bytes += (entries[count - 1] as Entry).data.byteLength;
+      bytes += entryBytes(entries[count - 1] as Entry);
       if (bytes > keptBytes) break;
     }
     if (count <= 0) return;

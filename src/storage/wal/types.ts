@@ -35,6 +35,8 @@ export interface WalOptions {
   readonly readsOldEntries?: boolean;
   /** Of the entries that the engine has applied, `open` returns only about this many bytes. */
   readonly appliedBytes?: number;
+  /** The same for all committed entries. `read` gives those that are left out and not applied. */
+  readonly committedBytes?: number | undefined;
 }
 
 /** What a log held when it was opened. */
@@ -42,9 +44,9 @@ export interface WalContents {
   readonly metadata: WalMetadata;
   /** The last one saved; all zero when there was none. */
   readonly hardState: HardState;
-  /** What precedes `entries`: the chosen snapshot, or the last applied entry that was left out. */
+  /** What precedes `entries`: the chosen snapshot, or the last entry that was left out. */
   readonly base: LogPosition;
-  /** Without holes; later ones replaced earlier ones. The one at the applied index is never left out. */
+  /** Without holes; later ones replaced earlier ones. The one at the commit index is never left out. */
   readonly entries: Entry[];
   /** The snapshot that was chosen; index 0 for a log read from its beginning. */
   readonly snapshot: WalSnapshot;

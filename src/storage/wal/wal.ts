@@ -163,8 +163,8 @@ export class Wal {
     choose: ChooseSnapshot,
     reached: Index = 0 as Index,
   ): Promise<{ wal: Wal; contents: WalContents }> {
-    const { disk, logger, appliedBytes } = options;
-    const log = await readLog(disk, dir, choose, reached, { appliedBytes });
+    const { disk, logger, appliedBytes, committedBytes } = options;
+    const log = await readLog(disk, dir, choose, reached, { appliedBytes, committedBytes });
     const last = log.segments[log.segments.length - 1] as SegmentName;
     const path = `${dir}/${last.name}`;
     if (log.end.torn !== undefined) {
@@ -175,6 +175,7 @@ export class Wal {
       });
     }
     const files = await SegmentFiles.open(options, dir, log.segments, log.end.offset);
+    const lacksUnapplied = log.contents.base.index > Math.max(reached, log.contents.snapshot.index);
     const state = {
       at: log.end.offset,
       crc: log.end.crc,
@@ -182,7 +183,7 @@ export class Wal {
       terms: new Terms(log.contents.base, log.contents.entries),
       hardState: log.contents.hardState,
       lastConfChange: log.contents.entries.findLast(isConfChange)?.index,
-      positions: options.readsOldEntries === true ? log.positions : undefined,
+      positions: options.readsOldEntries === true || lacksUnapplied ? log.positions : undefined,
     };
     const metadata = encodeMetadata(log.contents.metadata);
     const wal = new Wal(options, metadata, files, state);

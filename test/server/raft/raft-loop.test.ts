@@ -52,6 +52,7 @@ test("what is taken back when leadership goes does not reach the new leader firs
     node: node as unknown as RawNode,
     clock: clock as unknown as Clock,
     faults: noFaults,
+    applier: { appliedIndex: 0 } as RaftLoopOptions["applier"],
   };
   const loop = new RaftLoop(options as RaftLoopOptions);
   const links: Partial<RaftLoopLinks> = {

@@ -184,6 +184,11 @@ export const families = {
     seeds: ["old/6", "old/10", "old/copies/2", "old/archive/tokens/3"],
     troubles: crossings,
   },
+  replay: {
+    adds: "a start holds almost no committed entry in memory, and reads the others from the log again",
+    seeds: ["replay/1", "replay/2", "replay/behind/3", "replay/archive/4"],
+    troubles: ["start with a replay"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

@@ -302,6 +302,23 @@ export const familyMutants: readonly ServerMutant[] = [
     diesOf: /"memory: Raft's log at rest"/,
   },
   {
+    name: "raft-runs-during-the-replay",
+    seed: "bare/replay/mutant/17",
+    breaks: "Raft hands out no entry before the replay has applied the earlier ones",
+    file: "server/raft/raft-loop.ts",
+    find: "  pump(): void {\n    if (this.#stopped || this.#isReplaying) return;",
+    put: "  pump(): void {\n    if (this.#stopped) return;",
+  },
+  {
+    name: "cut-during-the-replay",
+    seed: "bare/replay/mutant/17",
+    breaks: "the log is not cut before the replay has ended",
+    file: "server/snapshots/snapshots.ts",
+    find: "    if (applied < this.#deps.firstIndex() - 1) return;\n",
+    put: "",
+    diesOf: /the log lacks the applied entry/,
+  },
+  {
     name: "hold-ends-with-the-process",
     seed: "bare/archive/mutant/0",
     breaks: "the log that an archiver holds can be read after a restart",

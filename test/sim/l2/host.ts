@@ -190,6 +190,8 @@ export class Host {
       await writeOldData(options, age, ports);
     const booted = await module.boot(options, ports);
     const { state } = booted;
+    if (booted.boot.applied > state.backend.meta.appliedIndex)
+      this.#cluster.happened("start with a replay");
     const member = new module.Member(options, ports, booted);
     const durable = watchLog(booted);
     const apply = state.apply.bind(state);

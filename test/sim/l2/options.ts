@@ -70,6 +70,7 @@ export function optionsOf(
     slabBytes: swarm.slabBytes,
     leaseCheckpoints: swarm.leaseCheckpoints,
     raftLogBytes: swarm.raftLogBytes,
+    replayAboveBytes: swarm.replayAboveBytes ?? 64 << 20,
     keptLogBytes: swarm.keptLogBytes,
     diskBudget: swarm.faults.has("small") ? diskBudgetOf(128 * swarm.walSegmentBytes) : undefined,
     v2: swarm.faults.has("v2") ? { compacts: true } : undefined,

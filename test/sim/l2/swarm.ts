@@ -151,6 +151,10 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
   copies: ({ voters }) => ({ voters: Math.max(3, voters) }),
   off: (_, random) => ({ isMixed: random.chance(50) }),
   old: (_, random) => ({ age: drawAge(random) }),
+  replay: ({ faults }, random) => ({
+    faults: new Set([...faults, "crash"] as const),
+    replayAboveBytes: random.pick([1, 2_000]),
+  }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -230,6 +234,7 @@ export interface MemberSwarm {
   readonly leaseCheckpoints?: MemberOptions["leaseCheckpoints"];
   readonly walSegmentBytes: number;
   readonly raftLogBytes: number;
+  readonly replayAboveBytes?: number;
   readonly keptLogBytes?: number;
   readonly writeBehind?: MemberOptions["writeBehind"];
   readonly keysOfTurn?: number;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../rigs/fast-check.ts";
+import { entryBytes } from "../../../src/core/raft/index.ts";
 import type { Entry, HardState } from "../../../src/core/raft/types.ts";
 import type { ClusterId, Index, MemberId, Term } from "../../../src/core/types.ts";
 import type { Disk } from "../../../src/ports/index.ts";
@@ -220,9 +221,31 @@ test("Wal.open keeps only the given bytes of applied entries, and all that may s
       const keptBelow = Math.min(reached, 29) - 1 - base.index;
       // Drops come in batches, and the last commit index follows the last entry.
       assert.ok(keptBelow <= appliedBytes / 500 + 2, `${keptBelow} entries below ${reached}`);
-      assert.ok(base.index === 3 || keptBelow >= appliedBytes / 500);
+      assert.ok(
+        base.index === 3 || keptBelow >= Math.floor(appliedBytes / entryBytes(padded(1, 1))),
+      );
       await again.close();
     }
+  }
+});
+
+test("Wal.open keeps only the given bytes of committed entries, and `read` gives the others", async () => {
+  const { disk, wal } = await fresh(3_000);
+  const padded = (index: number, term: number): Entry =>
+    entry(index, term, `${index}.${term}`.padEnd(500, "x"));
+  for (let i = 1; i <= 20; i++) await wal.save(state(1, 7n, Math.min(i - 1, 12)), [padded(i, 1)]);
+  // A new leader replaces the entries that were not committed, and commits up to 25.
+  for (let i = 14; i <= 30; i++) await wal.save(state(2, 7n, Math.min(i - 1, 25)), [padded(i, 2)]);
+  await wal.close();
+  const whole = (await reopen(disk)).entries;
+  for (let reached = 0; reached < 23; reached++) {
+    const after = reached as Index;
+    const limited = { ...options(disk, 3_000), committedBytes: 1_000 };
+    const { wal: again, contents } = await Wal.open(limited, dir, newest, after);
+    assert.deepEqual(contents.base, { index: 23, term: 2 });
+    const left = await again.read({ after, last: contents.base.index, maxBytes: 1 << 20 });
+    assert.deepEqual(plain([...left!.entries, ...contents.entries]), plain(whole.slice(reached)));
+    await again.close();
   }
 });
 
