@@ -52,8 +52,17 @@ export class LoopDisk {
 
   /** A counter of the device, which does not begin at 0. */
   writtenBytes(): number {
+    return 512 * this.#counter(6);
+  }
+
+  /** The read requests that the device has completed, and their bytes. They do not begin at 0 either. */
+  reads(): { readonly count: number; readonly bytes: number } {
+    return { count: this.#counter(0), bytes: 512 * this.#counter(2) };
+  }
+
+  #counter(column: number): number {
     const counters = fs.readFileSync(`/sys/dev/block/${this.device}/stat`, "utf8");
-    return 512 * Number(counters.trim().split(/ +/)[6]);
+    return Number(counters.trim().split(/ +/)[column]);
   }
 
   /**
