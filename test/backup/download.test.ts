@@ -103,6 +103,17 @@ for (const options of Object.values(kinds)) {
       await assert.rejects(get(destination, "k"), failsAs("DestinationFailed", /cannot resume/));
     });
 
+    test("a read without a tag is not resumed", async (t) => {
+      const destination = await scripted(
+        t,
+        (it) => it.writeHead(200, { "content-length": 4 }).write("ab", () => it.socket?.end()),
+        (it) =>
+          it.writeHead(206, { "content-length": 2, "content-range": "bytes 2-3/4" }).end("XY"),
+      );
+      // Azure's library refuses the first answer already.
+      await assert.rejects(get(destination, "k"), { code: "DestinationFailed" });
+    });
+
     test("a read ends if its connections keep breaking without data", async (t) => {
       const destination = await scripted(t, brokenHalf, ...Array<Answer>(4).fill(brokenRest));
       await assert.rejects(get(destination, "k"), failsAs("DestinationUnreachable", /2 bytes/));

@@ -84,7 +84,8 @@ function assertContinues(
   offset: number,
 ): void {
   if (tag !== first.tag) throw replaced(object);
-  if (range?.startsWith(`bytes ${offset}-`)) return;
+  // Without a tag, nothing shows that it is still the same object.
+  if (tag !== undefined && range?.startsWith(`bytes ${offset}-`)) return;
   throw new BackupError(
     "DestinationFailed",
     `The connection to ${object.uri} broke while ${object.key} was read, and the server cannot resume ` +
