@@ -19,8 +19,8 @@ export type Beginning =
   | { readonly kind: "Returned"; readonly successor: Line }
   /** Without `parent`, the data comes from a snapshot that this name does not have. */
   | { readonly kind: "Restored"; readonly parent: Line | undefined; readonly isHandedOver: boolean }
-  /** It was probably restored from `parent`, or in its place. */
-  | { readonly kind: "ProbablyRestored"; readonly parent: Line }
+  /** It was probably restored, and no ID proves it. `parent` is its likely source, or ran in its place. */
+  | { readonly kind: "ProbablyRestored"; readonly parent: Line | undefined }
   /** A first start, or an emptied disk. */
   | { readonly kind: "New" };
 
@@ -31,6 +31,8 @@ export interface RestoreFacts {
   readonly isHandedOver: boolean;
   /** The likely parent, if nothing proves one. It never lets retention delete. */
   readonly guessed?: Line | undefined;
+  /** Its log is too short for its revision, so it has not begun empty. */
+  readonly showsRestore?: boolean;
 }
 
 export function classify(
@@ -48,7 +50,7 @@ export function classify(
   if (guessed !== undefined) return { kind: "ProbablyRestored", parent: guessed };
   if (parent !== undefined || own.identity?.parentRevision !== undefined)
     return { kind: "Restored", parent, isHandedOver };
-  return { kind: "New" };
+  return source.showsRestore ? { kind: "ProbablyRestored", parent: undefined } : { kind: "New" };
 }
 
 /** Whether the line was restored from the cluster, or has replaced it. */

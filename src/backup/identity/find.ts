@@ -37,6 +37,7 @@ import {
   etcdInBetween,
   guessedParent,
   parentWithoutId,
+  wasRestored,
 } from "./presumed-parent.ts";
 import { continuedRecord, newRecord, type OwnLine } from "./record.ts";
 import { hasItsId, type RunningCluster } from "./running.ts";
@@ -173,7 +174,8 @@ async function restoreFactsOf(
   const parent = named ?? (await parentWithoutId(own, lines, connection));
   if (parent !== undefined)
     return { parent, isHandedOver: await hasTakenOver(own, parent, connection) };
-  return { parent, isHandedOver: false, guessed: await guessedParent(own, lines, connection) };
+  const guessed = await guessedParent(own, lines, connection);
+  return { parent, isHandedOver: false, guessed, showsRestore: wasRestored(own, connection) };
 }
 
 /**

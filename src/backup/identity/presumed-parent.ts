@@ -115,7 +115,7 @@ export function etcdInBetween(
   );
 }
 
-function wasRestored({ identity }: RunningCluster, { member }: ClusterConnection): boolean {
+export function wasRestored({ identity }: RunningCluster, { member }: ClusterConnection): boolean {
   if (identity !== undefined && !identity.isLate) return identity.parentRevision !== undefined;
   // An entry adds one revision at most, and the first entries of a cluster add none.
   return member.revision > member.applied + 1;

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcd, quoin } from "../../../rigs/members/member.ts";
-import { backupsOf, dryRun, replaceData, save } from "../../process/command-line/rig.ts";
+import { etcd, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { backupsOf, dryRun, memberOf, replaceData, save } from "../../process/command-line/rig.ts";
 import { Site } from "../../process/undo/rig.ts";
 import { startProxy } from "../proxy/rig.ts";
 
@@ -17,7 +17,9 @@ async function lineageAfter(site: Site, steps: string): Promise<string> {
   return (await save(site, "--keep-last=1 --verify=Checksum")).lineage;
 }
 
-for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
+const realEtcd = etcd() ?? assert.fail("etcd is not built");
+
+for (const program of [quoin, realEtcd]) {
   test(`${program.name} keeps its lineage through compactions`, async () => {
     await using site = await Site.start(program);
     const lineage = await lineageAfter(site, "ab3");
@@ -78,6 +80,20 @@ for (const program of [quoin, etcd() ?? assert.fail("etcd is not built")]) {
     });
   }
 }
+
+test("a restore takes an etcd that was restored to a revision below all backups", async () => {
+  await using site = await Site.start(realEtcd);
+  const flags = "--lineage=orders --schedule=prod/nightly --keep-last=1";
+  for (let puts = 0; puts < 30; puts++) await site.put({ key: "a" });
+  await site.run("etcdctl snapshot save early.db");
+  for (const key of "bcd") await site.put({ key });
+  await save(site, flags);
+  const restore = `${toolFolder("etcd")}/etcdutl snapshot restore early.db ${memberOf(site)}`;
+  await replaceData(site, () => site.run(`${restore} --initial-cluster-token=new`));
+  await site.client.kv.compact(await site.put({ key: "e" }), { physical: true });
+  const { key } = await save(site, flags);
+  assert.equal((await dryRun(site)).manifest?.key, key);
+});
 
 test("undo through the gRPC proxy recognises another cluster's backup by its ID", async (t) => {
   await using site = await Site.start(quoin);
