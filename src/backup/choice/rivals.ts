@@ -4,7 +4,7 @@
  */
 
 import { utcText } from "../../lib/text/moment.ts";
-import { type ArchivedHistory, dueMsOf, endOf } from "../archive/index.ts";
+import { type ArchivedHistory, endOf } from "../archive/index.ts";
 import {
   beginMsOf,
   childrenOf,
@@ -71,14 +71,9 @@ export function aboutRivals(
 const withoutBase = (history: ArchivedHistory): string =>
   `history ${history.id} has cluster ${history.clusterID} until ${utcText(endOf(history).endMs)}, but no base`;
 
-/**
- * Warns of the clusters of other names to which the clients may have moved before the point. As for
- * the newest state, a copy is no such cluster while its source runs.
- */
-export function aboutChildrenAt(graph: Graph, resolved: ResolvedTarget, nowMs: number): string[] {
-  const { history } = resolved;
-  if (dueMsOf(history) > nowMs) return [];
-  const children = childrenOf(graph, history)
+/** Warns of the clusters of other names to which the clients may have moved before the point. */
+export function aboutChildrenAt(graph: Graph, resolved: ResolvedTarget): string[] {
+  const children = childrenOf(graph, resolved.history)
     .filter(({ beginMs, hasOutlived }) => hasOutlived && beginMs <= timeMsOf(resolved))
     .map((it) => `--cluster=${it.name} (${describeChild(it)})`);
   if (children.length === 0) return [];

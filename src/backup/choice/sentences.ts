@@ -13,8 +13,8 @@ import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
 import { newestFirst } from "../catalog/manifests.ts";
 import type { BackupError } from "../errors.ts";
 import {
+  areContinuous,
   areOneFamily,
-  areRelated,
   type Child,
   endMsOf,
   flawOf,
@@ -61,7 +61,7 @@ export function choiceOfLine({ verified }: Graph, line: Line): string | undefine
 
 export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
   const isApart = (head: Tip): boolean =>
-    !heads.some((it) => it !== head && areRelated(it.line, head.line));
+    !heads.some((it) => it !== head && areContinuous(it.line, head.line));
   const hasOwnLineage = (head: Tip): boolean =>
     !heads.some((it) => it !== head && areOneFamily(it.line, head.line));
   const choices = heads.map((head) => {

@@ -12,7 +12,7 @@ import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";
 import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
 import { continuesInPlaceOf, forksOf } from "./graph.ts";
-import { areRelated, hasLog, hasSavedSince, hasStoredSince } from "./lines.ts";
+import { areContinuous, hasLog, hasSavedSince, hasStoredSince } from "./lines.ts";
 import { type BackupOrder, followsById, liveLogs, orderAgainstLog } from "./logs.ts";
 import type { SelectedStates } from "./selection.ts";
 import { isBackup, isHistory, overlap } from "./states.ts";
@@ -82,7 +82,7 @@ export const selectedFamilyStates = (
   line: Line,
 ): StoredState[] =>
   lines
-    .filter((it) => areRelated(it, line))
+    .filter((it) => areContinuous(it, line))
     .flatMap((it) => it.states.filter((state) => states.has(state)));
 
 /** The selected histories of the line's family, in the order in which they began. */
@@ -144,14 +144,14 @@ const isUsersChoice = ({ record }: Line): boolean => record?.parent !== undefine
  */
 const wasChosenOver = (graph: Graph, later: Line, earlier: Line): boolean =>
   later.since > earlier.since &&
-  !areRelated(later, earlier) &&
+  !areContinuous(later, earlier) &&
   (isUsersChoice(later) || continuesInPlaceOf(graph, later, earlier)) &&
   !hasStoredSince(earlier, later);
 
 /** Whether clients may have used either line, as far as their backups show. */
 function mayBothBeInUse(graph: Graph, a: Line, b: Line): boolean {
   if (a === b) return false;
-  if (!areRelated(a, b)) return true;
+  if (!areContinuous(a, b)) return true;
   const [earlier, later] = graph.lines.indexOf(a) < graph.lines.indexOf(b) ? [a, b] : [b, a];
   // If one disk runs on two machines, either of them may be the one that the clients no longer use.
   const isCopiedDisk =
@@ -166,7 +166,7 @@ function mayBothBeInUse(graph: Graph, a: Line, b: Line): boolean {
  * line.
  */
 const isComparable = (graph: Graph, line: Line, log: LogTip): boolean =>
-  areRelated(line, log.line) && (hasLog(line) || !mayBothBeInUse(graph, line, log.line));
+  areContinuous(line, log.line) && (hasLog(line) || !mayBothBeInUse(graph, line, log.line));
 
 function orderAgainstTip(backup: Manifest, { state, comparedHistories }: LogTip): BackupOrder {
   if (backup.possiblyStale) return "Earlier";
@@ -214,7 +214,7 @@ function newestBackups(
 }
 
 const logsOfFamily = (line: Line, logs: readonly Tip[]): Tip[] =>
-  logs.filter((it) => areRelated(it.line, line));
+  logs.filter((it) => areContinuous(it.line, line));
 
 /** The backup of one line that has the most writes. That is the newest, unless Jobs overlapped or a clock was wrong. */
 function furthestOf(backups: readonly Manifest[]): Manifest | undefined {

@@ -8,7 +8,7 @@ export { onlyLookAlike } from "./inferred/edges.ts";
 export { lineOfLineage } from "./inferred/lines.ts";
 export * from "./invariants.ts";
 export * from "./kinship.ts";
-export { areOneFamily, areRelated, hasStoredSince, lastMsOf } from "./lines.ts";
+export { areContinuous, areOneFamily, hasStoredSince, lastMsOf } from "./lines.ts";
 export * from "./logs.ts";
 export * from "./pair-sides.ts";
 export * from "./parents.ts";

@@ -65,7 +65,7 @@ const isNew = ({ states }: Line): boolean =>
  * Whether one line may be the continuation of the other. A family is not enough, because an emptied
  * cluster keeps its `--lineage`. A fork repeats the empty start of its original.
  */
-export function areRelated(a: Line, b: Line): boolean {
+export function areContinuous(a: Line, b: Line): boolean {
   const later = a.since < b.since ? b : a;
   return a === b || (areOneFamily(a, b) && (!isNew(later) || overlap(a.ids, b.ids)));
 }

@@ -195,11 +195,12 @@ async function withoutSuccessor(
 /** Adds a warning if the clients may have moved to a cluster of another name before the point. */
 async function withChildren(found: FoundTarget, job: Job): Promise<FoundTarget> {
   const { store, graph, resolved } = found;
-  if (resolved === undefined) return found;
+  // As for the newest state, a copy does not count while its source runs.
+  if (resolved === undefined || dueMsOf(resolved.history) > job.nowMs()) return found;
   const relatives = await findRelatives(store, graph.own.contents);
   const warnings = [
     ...found.warnings,
-    ...aboutChildrenAt(graphOf(graph.own, relatives.found), resolved, job.nowMs()),
+    ...aboutChildrenAt(graphOf(graph.own, relatives.found), resolved),
     ...(relatives.warning ? [relatives.warning] : []),
   ];
   return { ...found, relatives, warnings };
