@@ -36,6 +36,8 @@ export interface OwnSearch extends ClusterIds, Pick<Narrowing, "lineage"> {
 export interface OwnHistories {
   /** Those that the IDs do not rule out, oldest first. With a named history, only those of its log. */
   readonly histories: readonly ArchivedHistory[];
+  /** The last of them, or else the named one, with the others of its log. */
+  readonly lastLog: readonly ArchivedHistory[];
   /** The IDs also fit a cluster that may have run beside or after the last of them. */
   readonly isAmbiguous: boolean;
   readonly warnings: readonly string[];
@@ -52,11 +54,12 @@ export function ownHistories(graph: Graph, search: OwnSearch): OwnHistories {
   const { lines, states } = select(graph, search);
   const fitting = graph.own.contents.histories.filter((it) => states.has(it) && mayBeOwn(it));
   const last = fitting.findLast(({ id }) => (search.history ?? id) === id);
-  if (last === undefined) return { histories: [], isAmbiguous: false, warnings: [] };
+  if (last === undefined) return { histories: [], lastLog: [], isAmbiguous: false, warnings: [] };
   const line = lineOf(graph, last);
   const others = [...rivalsOf(graph, line, graph.lines), ...restoresOf(graph, line)];
   const isAmbiguous = others.some(({ newest }) => mayBeOwn(newest));
+  const lastLog = fitting.filter((it) => isSameLog(it, last));
   return search.history === undefined
-    ? { histories: fitting, isAmbiguous, warnings: aboutRivals(graph, last, lines) }
-    : { histories: fitting.filter((it) => isSameLog(it, last)), isAmbiguous, warnings: [] };
+    ? { histories: fitting, lastLog, isAmbiguous, warnings: aboutRivals(graph, last, lines) }
+    : { histories: lastLog, lastLog, isAmbiguous, warnings: [] };
 }

@@ -7,7 +7,6 @@
 
 import type { ArchivedHistory } from "../archive/index.ts";
 import type { ArchiveStore } from "../archive/names.ts";
-import { isSameLog } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { readGraph } from "../look-up/target.ts";
 import { awaitSegment, waitFor } from "../look-up/waiting.ts";
@@ -34,11 +33,7 @@ export async function loggedSpans(
   { revision, ...search }: SpanSearch,
   job: Job,
 ): Promise<LoggedSpan[]> {
-  const readLine = async (): Promise<ArchivedHistory[]> => {
-    const { histories } = ownHistories(await readGraph(store), search);
-    const last = histories.findLast(({ id }) => (search.history ?? id) === id);
-    return histories.filter((it) => last !== undefined && isSameLog(it, last));
-  };
+  const readLine = async () => ownHistories(await readGraph(store), search).lastLog;
   const line = await readLine();
   const last = line.at(-1);
   const wait = last && waitFor({ targetRevision: revision }, last, job.nowMs());

@@ -26,7 +26,7 @@ import {
   valuesFlag,
 } from "../look-back/command.ts";
 import { parseSource, sourceForms } from "../look-back/past/source.ts";
-import type { KeyState, Source, StateOrigin } from "../look-back/past/types.ts";
+import type { ClusterIds, KeyState, Source, StateOrigin } from "../look-back/past/types.ts";
 import { atLatestOnExit } from "../look-back/scratch.ts";
 import { originText } from "../print/records.ts";
 import { bytesField, plural, shownKey } from "../print/text.ts";
@@ -62,12 +62,16 @@ export const undo: LookBackCommand = {
     flag("--by=USER", "take back only this user's changes since --to, by the archive", {
       once: true,
     }),
-    boolFlag("other-cluster", "accept a state from another cluster, or from before a restore"),
+    boolFlag(
+      "other-cluster",
+      "accept a state from another cluster, or from before a restore or a recovery",
+    ),
     boolFlag(
       "skip-hash-check",
       "accept a file copied from etcd's data directory, which has no hash",
     ),
     flag("--cluster-id=HEX", "refuse unless the cluster has this hexadecimal ID"),
+    flag("--data-id=HEX", "refuse if the cluster's data has another ID"),
     valuesFlag,
     summaryFlag,
   ],
@@ -85,7 +89,7 @@ async function runUndo(run: CommandRun): Promise<number> {
   const { flags, screen } = run;
   const revisions = changedIn(flags);
   const source = sourceOf(revisions, run);
-  await checkClusterId(run);
+  await checkIds(run);
   const by = flags.changed("by") ? flags.string("by") : undefined;
   const {
     wanted: then,
@@ -164,15 +168,18 @@ function sourceOf(revisions: RevisionSet | undefined, { flags, screen }: Command
   return { kind: "revision", revision: revisions.first - 1 };
 }
 
-async function checkClusterId({ flags, cluster, selection }: CommandRun): Promise<void> {
-  if (!flags.changed("cluster-id")) return;
-  const wanted = flags.string("cluster-id");
-  const { clusterId } = await cluster().head(selection);
-  if (wanted.toLowerCase().replace(/^0+(?=.)/, "") === clusterId) return;
-  throw new CommandError(
-    exitCode.error,
-    `--cluster-id is ${wanted}, and this cluster has ${clusterId}. It is another cluster, or was restored since. Nothing was changed`,
-  );
+async function checkIds({ flags, cluster, selection }: CommandRun): Promise<void> {
+  if (!flags.changed("cluster-id") && !flags.changed("data-id")) return;
+  const { clusterId, dataId } = await cluster().ids(selection);
+  const digitsOf = (id: string): string => id.toLowerCase().replace(/^0+(?=.)/, "");
+  for (const [name, own] of Object.entries({ "cluster-id": clusterId, "data-id": dataId })) {
+    const wanted = flags.string(name);
+    if (!flags.changed(name) || own === undefined || digitsOf(wanted) === digitsOf(own)) continue;
+    throw new CommandError(
+      exitCode.error,
+      `--${name} is ${wanted}, and this cluster has ${own}. It is another cluster, or was restored since. Nothing was changed`,
+    );
+  }
 }
 
 function checkHash({ name, isUnchecked }: StateOrigin, flags: Flags): void {
@@ -317,6 +324,7 @@ async function apply(
 ): Promise<boolean> {
   const { screen, selection, signal } = run;
   const { revision } = before;
+  const ids = await run.cluster().ids(selection);
   // If the output fails, it must do so before the first write.
   screen.flush();
   let hasWarned = false;
@@ -337,7 +345,8 @@ async function apply(
   let isComplete = false;
   using _ = atLatestOnExit(() => {
     const { counts, isUncertain, revisions } = writer;
-    const undoCommand = counts.written > 0 ? commandToUndo(before, revisions, run) : undefined;
+    const undoCommand =
+      counts.written > 0 ? commandToUndo(revision, ids, revisions, run) : undefined;
     const heading = `To undo this undo, while the cluster or an archive has revision ${revision}:`;
     const outcome = { applied: true, complete: isComplete, uncertain: isUncertain, ...counts };
     screen.summary({ ...planned.summary, ...outcome, undoCommand }, [
@@ -384,14 +393,20 @@ function outcomeSentences(writer: UndoWriter, isComplete: boolean): string[] {
 
 /**
  * It names the undo's own revisions, so that it leaves the writes of others as they are. It names the
- * cluster's ID, because another shell may have other ETCDCTL_ENDPOINTS or another kubectl context.
+ * cluster's IDs, because another shell may have other ETCDCTL_ENDPOINTS or another kubectl context.
  */
-function commandToUndo(before: StateOrigin, revisions: RevisionSet, run: CommandRun): string {
+function commandToUndo(
+  before: number,
+  { clusterId, dataId }: ClusterIds,
+  revisions: RevisionSet,
+  run: CommandRun,
+): string {
   const { text, isPrefix } = run.selection;
   const selection = !isPrefix ? ["--", text] : [text === "" ? "--all" : `--prefix=${text}`];
   const list = listOf(revisions, run.scratch.parent);
   const flags = [
-    ...[`--to=${before.revision}`, `--changed-in=${list}`, `--cluster-id=${before.clusterId}`],
+    ...[`--to=${before}`, `--changed-in=${list}`, `--cluster-id=${clusterId}`],
+    ...(dataId === undefined ? [] : [`--data-id=${dataId}`]),
     ...["--overwrite", "--delete", "--apply"],
   ];
   return [...run.undoWords, ...flags, ...selection].map(shellWord).join(" ");

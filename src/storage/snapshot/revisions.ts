@@ -36,7 +36,6 @@ export class SnapshotRevisions implements AsyncDisposable {
     return this.#reader.sizeBytes;
   }
 
-  /** 0 if it was never compacted. */
   async #meta(): Promise<BackendMeta> {
     return metaOfBucket((await Array.fromAsync(this.rows("meta"))).flat());
   }
@@ -46,6 +45,7 @@ export class SnapshotRevisions implements AsyncDisposable {
     return (await this.#meta()).identity;
   }
 
+  /** 0 if it was never compacted. */
   async compactRevision(): Promise<number> {
     const meta = await this.#meta();
     return Math.max(meta.scheduledCompactRevision, meta.finishedCompactRevision);

@@ -12,6 +12,7 @@ const undo = "quoin undo --prefix=c/ --overwrite --delete --apply";
 let site: Site;
 let stagingTime: string;
 let productionTime: string;
+let stagingUndoCommand: string;
 
 /** Archives the values under the name that both clusters share. Resolves to a time at which the cluster had them. */
 async function archive(values: Record<string, string>): Promise<string> {
@@ -31,6 +32,8 @@ before(async () => {
   await site.run("quoin backup save staging");
   await site.run("etcdctl snapshot save staging.db");
   await site.run("cp -r backups staging-log");
+  await site.remove("c/");
+  stagingUndoCommand = (await site.json(`${undo} --to=2`)).summary.undoCommand;
   await replaceData(site);
   productionTime = await archive(production);
   await site.enableAuth("tenant");
@@ -50,6 +53,11 @@ for (const user of ["root", "tenant"]) {
     }
   });
 }
+
+test("the command that takes the twin's undo back is refused", async () => {
+  const { stderr } = await site.run(`${stagingUndoCommand} --user=tenant:pw`, 1);
+  assert.match(stderr, /--data-id is \w+, and this cluster has \w+/);
+});
 
 test("each command warns once of the other cluster that may have been alive at a time", async () => {
   for (const time of [stagingTime, productionTime]) {

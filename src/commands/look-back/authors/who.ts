@@ -50,7 +50,7 @@ export async function withAuthors(
   const unknown = [...authors.values()].filter((author) => author === undefined).length;
   if (unknown > 0) {
     screen.note(
-      `No user is known for ${plural(unknown, "change")}: not archived yet, in a gap, or from before the archive's start or a restore.`,
+      `No user is known for ${plural(unknown, "change")}: not archived yet, in a gap, from before the archive's start or a restore, or the archive is another cluster's.`,
     );
   }
   return { pages: held.batches(), authorOf: (kv) => authors.get(digestOf(kv)) };

@@ -115,12 +115,14 @@ export class Past implements AsyncDisposable {
   /** Refuses a time that may mean a revision from before a restore. */
   async ownRevision(target: Target): Promise<number> {
     if (target.kind === "revision") return target.revision;
-    const revision = await this.#revisionOf(target);
+    await this.#requireArchive(target);
+    // The caller's replay compares the history with the cluster, and so would notice another's.
+    const revision = await this.#locate(target.time, { isComparedLater: true });
     if (revision !== undefined) return revision;
     throw new CommandError(
       exitCode.error,
       `the archive cannot tell this cluster's revision at ${target.time}. That time is before the archive's start or its last gap, ` +
-        "after its end, the clocks disagreed, or several stored clusters may be this one. Name a time that quoin backup list shows, or a revision, which history --who shows",
+        "after its end, or the clocks disagreed. Name a time that quoin backup list shows, or a revision, which history --who shows",
     );
   }
 
@@ -155,7 +157,7 @@ export class Past implements AsyncDisposable {
     memberIds,
   }: StateOrigin): Promise<string | undefined> {
     const cluster = this.#o.cluster();
-    const doubt = "It is from another cluster, or from before a restore.";
+    const doubt = "It is from another cluster, or from before a restore or a recovery.";
     if (memberIds !== undefined) {
       const members = await cluster.memberIds();
       if (!memberIds.some((id) => members.includes(id)))
@@ -177,8 +179,12 @@ export class Past implements AsyncDisposable {
   async #revisionOf(source: Target | { kind: "now" }): Promise<number | undefined> {
     if (source.kind !== "time") return source.kind === "now" ? 0 : source.revision;
     await this.#requireArchive(source);
+    return await this.#locate(source.time, { isComparedLater: false });
+  }
+
+  async #locate(time: string, how: { isComparedLater: boolean }): Promise<number | undefined> {
     const ids = await this.#o.cluster().ids(this.#o.selection);
-    for await (const part of this.#ask({ kind: "locate", time: source.time, ...ids })) {
+    for await (const part of this.#ask({ kind: "locate", time, ...how, ...ids })) {
       if (part.kind === "origin") return part.origin.revision;
     }
     return undefined;

@@ -106,8 +106,15 @@ export type Question =
     } & ClusterIds)
   /** One `origin`, and then the `keys` as they would be without these changes. */
   | ({ readonly kind: "without"; readonly selection: Selection } & UserChanges)
-  /** One `origin` if the archive knows this cluster's revision at that time without a replay. */
-  | ({ readonly kind: "locate"; readonly time: string } & ClusterIds)
+  /**
+   * One `origin` if the archive knows this cluster's revision at that time without a replay. If the
+   * IDs fit several stored clusters, that needs `isComparedLater`.
+   */
+  | ({
+      readonly kind: "locate";
+      readonly time: string;
+      readonly isComparedLater?: boolean;
+    } & ClusterIds)
   /** One `times`. */
   | ({ readonly kind: "times"; readonly revisions: readonly number[] } & ClusterIds);
 

@@ -45,7 +45,7 @@ interface StorageOptions {
 }
 
 /** The times of the running cluster with these IDs. */
-interface OwnClock extends ClusterIds, Omit<OwnHistories, "histories"> {
+interface OwnClock extends ClusterIds, OwnHistories {
   readonly clock: ArchiveClock;
 }
 
@@ -109,7 +109,8 @@ export class LocalStorage implements Disposable {
     if (question.kind === "locate") {
       const { clock, isAmbiguous, warnings } = await this.#clockOf(question);
       // Without an answer the command replays the log, and that lookup asks which cluster is meant.
-      const revision = isAmbiguous ? undefined : await clock.revisionAt(Date.parse(question.time));
+      if (isAmbiguous && !question.isComparedLater) return;
+      const revision = await clock.revisionAt(Date.parse(question.time));
       if (revision === undefined) return;
       this.#warnings.push(...warnings);
       return yield { kind: "origin", origin: { name: "the archive", revision } };
@@ -259,8 +260,8 @@ export class LocalStorage implements Disposable {
     if (this.#clock?.clusterId === clusterId && this.#clock.dataId === dataId) return this.#clock;
     const store = await this.#store();
     const search = this.#ownSearch({ clusterId, dataId });
-    const { histories, ...doubts } = ownHistories(await readGraph(store), search);
-    this.#clock = { clusterId, dataId, ...doubts, clock: new ArchiveClock(store, histories) };
+    const own = ownHistories(await readGraph(store), search);
+    this.#clock = { clusterId, dataId, ...own, clock: new ArchiveClock(store, own.histories) };
     return this.#clock;
   }
 
