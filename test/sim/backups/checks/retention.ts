@@ -205,8 +205,10 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
 /** Call it after calm days that began at `calmMs`, and have lasted well over a week. */
 export function checkLeaks(scene: Scene, life: Life, calmMs: number): void {
   const { world, ledger, clocks } = scene;
-  // Damage can hide whose an object is, and a wrong clock can date it days ahead. Both keep it.
-  if (ledger.isHarmed(life.owner.name) || clocks.faults.some((it) => it.errorMs > dayMs)) return;
+  // Damage can hide whose an object is, and a clock can date it days ahead. A clock that is days behind
+  // can let a new history's record expire, and nothing names the owner of the segments that follow.
+  const wasDaysOff = clocks.faults.some(({ errorMs }) => Math.abs(errorMs) > dayMs);
+  if (ledger.isHarmed(life.owner.name) || wasDaysOff) return;
   const found = abandonedLog(scene, life, calmMs) ?? outdatedObject(scene, life, calmMs);
   if (found === undefined) return;
   const what = `${found.key} of ${found.life}, stored at ${timeText(found.storedMs)}`;
@@ -236,12 +238,30 @@ function replacedChain(scene: Scene, life: Life): Life[] {
   return [life, ...(before?.isRelatedTo(life) ? replacedChain(scene, before) : [])];
 }
 
+/**
+ * With the defaults, a rolled-back data directory gets a schedule of its own. A later restore continues
+ * either that one or the one before it, and no run is left for the other.
+ */
+function hasScheduleOfFork({ swarm, lives, ledger }: Scene, earlier: Life, life: Life): boolean {
+  const lineageOf = (of: Life) =>
+    ledger.backups.findLast((it) => it.life === of && it.manifest)?.manifest?.lineage;
+  return (
+    swarm.hasDefaults &&
+    lives.some((it) => it.birth === "rollback" && it.endpoints === life.endpoints) &&
+    lineageOf(earlier) !== lineageOf(life)
+  );
+}
+
 /** A backup or a segment of the cluster, or of one that it has replaced, that no rule keeps. */
 function outdatedObject(scene: Scene, life: Life, calmMs: number) {
   const { world, ledger, swarm } = scene;
-  const chain = replacedChain(scene, life);
+  const chain = replacedChain(scene, life).filter((it) => !hasScheduleOfFork(scene, it, life));
   // The longest step between two backups passes for a clock's jump, and makes each rule that much late.
-  const stepMs = swarm.keepWeekly > 0 ? weekMs : 0;
+  // If saves have stopped and the rules keep the last ones, the step after those grows for ever.
+  const hasStoppedSaving =
+    swarm.saveEveryMs === 0 && ledger.backups.some((it) => isSaved(it) && chain.includes(it.life));
+  const weeklyStepMs = swarm.keepWeekly > 0 ? weekMs : 0;
+  const stepMs = hasStoppedSaving ? Number.POSITIVE_INFINITY : weeklyStepMs;
   const inGrace = chain.filter((it) => it !== life && it.endMs > calmMs - stepMs);
   const keptMs = Math.max(swarm.maxAgeMs, swarm.isArchived ? swarm.windowMs : 0);
   const limitMs = world.nowMs - 2 * keptMs - 2 * dayMs;
