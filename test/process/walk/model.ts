@@ -186,12 +186,21 @@ export class Model {
       ...this.#stored.filter((it) => !own.includes(it)),
       ...newestOfDays(own),
       ...own.filter(
-        (it) => isLastThere(it) && day - Math.max(it.day, life.backups[0]!.day) < graceDays,
+        (it) => isLastThere(it) && day - Math.max(it.day, this.#firstDayOfWeek(it)) < graceDays,
       ),
       ...own.filter(
         (it) => isBeforeFork(it) && this.#lifeOf(it) === life && it.machine !== machine,
       ),
     ];
+  }
+
+  /** The day on which the backup's life was first replaced. For the newest life, it is its first day. */
+  #firstDayOfWeek(backup: Backup): number {
+    const { life } = this.#newest;
+    const replacing = [...life.replaced].filter(({ replaced }) =>
+      replaced.has(this.#lifeOf(backup)),
+    );
+    return Math.min(...[life, ...replacing].map(({ backups }) => backups[0]!.day));
   }
 
   #expired(): Backup[] {

@@ -129,5 +129,7 @@ export function mayDelete(
   const isLast = !left.some(
     (it) => it.birth === backup.birth || it.lookalikes.has(backup) || backup.lookalikes.has(it),
   );
-  return !isLast || day - (newer.past[0] ?? newer).day >= graceDays;
+  // The week begins with the first replacement, and a later restore does not begin it again.
+  const replacing = withAllBefore(newer).filter(({ replaced }) => replaced.has(backup));
+  return !isLast || replacing.some((it) => day - it.day >= graceDays);
 }
