@@ -19,7 +19,7 @@ import {
   settleLogs,
   TurnMeter,
 } from "../io/index.ts";
-import { errorOf, mentionsFullDisk, messageOf } from "../lib/caught.ts";
+import { errorOf, isDiskFull, messageOf } from "../lib/caught.ts";
 import { readText } from "../lib/text/text.ts";
 import { quoinVersion } from "../lib/version.ts";
 import {
@@ -519,6 +519,6 @@ const fullDiskAdvice =
   "free space for the data directory or enlarge its volume, and start the member again; no acknowledged write is lost";
 
 const fatalFields = (error: string): { error: string; advice?: string } =>
-  mentionsFullDisk(error) ? { error, advice: fullDiskAdvice } : { error };
+  isDiskFull(error) ? { error, advice: fullDiskAdvice } : { error };
 
 const texts = (urls: readonly MemberUrl[]): string[] => urls.map((u) => u.text);

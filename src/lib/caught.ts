@@ -10,10 +10,12 @@ export const messageOf = (caught: unknown): string =>
 export const stackOf = (caught: unknown): string =>
   (caught instanceof Error ? caught.stack : undefined) ?? messageOf(caught);
 
-/** Whether a system call has found the disk full, or the quota of its user. */
-export const isDiskFull = (error: unknown): boolean =>
-  ["ENOSPC", "EDQUOT"].includes(String((error as { code?: unknown }).code));
+/** Node's codes, and the C library's texts. Node reports EDQUOT only by its number. */
+const fullDiskPattern = /\b(ENOSPC|EDQUOT|system error -122)\b|no space left|disk quota exceeded/i;
 
-/** The same for an error that has no such code, such as RocksDB's, or of which only the text is left. */
-export const mentionsFullDisk = (text: string): boolean =>
-  /ENOSPC|EDQUOT|no space left/i.test(text);
+/**
+ * Whether the disk is full, or the quota of its user. RocksDB's errors have one code for all errors of
+ * the disk, so the message counts too. `caught` may be that message alone.
+ */
+export const isDiskFull = (caught: unknown): boolean =>
+  fullDiskPattern.test(`${(caught as { code?: unknown } | undefined)?.code} ${messageOf(caught)}`);

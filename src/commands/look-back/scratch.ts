@@ -4,7 +4,7 @@ import { lstatSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { CommandError, exitCode, goMessageOf } from "../../cli/index.ts";
-import { messageOf } from "../../lib/caught.ts";
+import { isDiskFull } from "../../lib/caught.ts";
 
 /** Has the host's name, because containers may share the folder but not their process IDs. */
 const folderStart = `quoin-undo-${hostname()}-`;
@@ -39,7 +39,7 @@ export class Scratch implements Disposable {
 
   /** The error to show, if this one says that the folder is full. */
   ifFull(error: unknown): CommandError | undefined {
-    if (!/no space left on device|quota exceeded/i.test(messageOf(error))) return undefined;
+    if (!isDiskFull(error)) return undefined;
     const text = `${this.parent} is full. Nothing was changed. Set --scratch-dir to a larger folder`;
     return new CommandError(exitCode.error, text);
   }

@@ -3,7 +3,7 @@ import { readdir, rm, stat, statfs, truncate } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type RocksDB from "rocksdb-native";
-import { messageOf } from "../../lib/caught.ts";
+import { isDiskFull } from "../../lib/caught.ts";
 import type { SpaceReserve, WriteOp } from "../../ports/index.ts";
 
 const memtableBytesMin = 256 * 1024;
@@ -78,8 +78,12 @@ export async function makeRoomForLog(
   }
 }
 
-/** The binding has one code for all errors of the disk. */
-const saysFull = (error: unknown): boolean => messageOf(error).includes("No space left on device");
+/** The call still waits inside RocksDB, so it must not be repeated. */
+export class MergeStuck extends Error {
+  constructor() {
+    super("ENOSPC: no space left for the storage engine to merge its tables");
+  }
+}
 
 /** RocksDB refuses all writes once one has found the disk full, and resumes by itself when there is space. */
 export class FullDiskRetry {
@@ -97,7 +101,7 @@ export class FullDiskRetry {
       try {
         return await call();
       } catch (error) {
-        if (!saysFull(error)) throw error;
+        if (!isDiskFull(error) || error instanceof MergeStuck) throw error;
         await this.release();
         if (performance.now() >= this.#untilMs) throw error;
         await pause(resumePollMs);

@@ -1,7 +1,7 @@
 // Ends the wait for a merge that has no room (src/storage/backend/DESIGN.md#freeing-space).
 
 import type RocksDB from "rocksdb-native";
-import { count } from "./rocks-space.ts";
+import { count, MergeStuck } from "./rocks-space.ts";
 
 const pollMs = 1000;
 /** RocksDB tries a merge again each second, but only if it failed for lack of space. */
@@ -30,11 +30,5 @@ export async function failIfMergeLacksRoom<T>(
     return await Promise.race([call, stuck.promise]);
   } finally {
     clearInterval(timer);
-  }
-}
-
-export class MergeStuck extends Error {
-  constructor() {
-    super("ENOSPC: no space left for the storage engine to merge its tables");
   }
 }

@@ -4,7 +4,7 @@ import { isDiskFull } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { SnapshotError } from "./types.ts";
 
-/** The engine's errors have no code for a full disk, so this tries to write a file in `dir`. */
+/** Not every error of the engine names its cause, so this also tries to write a file in `dir`. */
 export async function isOutOfSpace(error: unknown, disk: Disk, dir: string): Promise<boolean> {
   if (isDiskFull(error)) return true;
   if (error instanceof SnapshotError || !(await disk.exists(dir))) return false;

@@ -7,6 +7,7 @@
  */
 
 import { dirname } from "node:path";
+import { isDiskFull, messageOf } from "../../../lib/caught.ts";
 import { utcText } from "../../../lib/text/moment.ts";
 import { Replay, ReplayError, type ReplayOptions } from "../../../server/index.ts";
 import {
@@ -248,11 +249,12 @@ export function asArchiveError(error: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return asBackupError(error, signal);
   if (error instanceof ReplayError && error.code === "diverged")
     return new WrongContent(`The archived log is not used, because ${error.message}.`);
-  const isFull =
-    error instanceof Error && /ENOSPC|no space left|quota exceeded/i.test(error.message);
-  if (!isFull || error instanceof BackupError) return asBackupError(error, signal);
+  if (!isDiskFull(error) || error instanceof BackupError) return asBackupError(error, signal);
   const advice = "Give the volume more space.";
-  return new BackupError("NotEnoughSpace", `The volume became full: ${error.message}. ${advice}`);
+  return new BackupError(
+    "NotEnoughSpace",
+    `The volume became full: ${messageOf(error)}. ${advice}`,
+  );
 }
 
 /** How the replay differs from a base that it has reached. A later compaction makes them incomparable. */

@@ -1,10 +1,9 @@
 /** Translates file system errors into BackupErrors with advice. */
 
 import { statfsSync } from "node:fs";
-import { messageOf } from "../../../lib/caught.ts";
+import { isDiskFull, messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
 
-const fullCodes = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 const deniedCodes = new Set(["EACCES", "EPERM", "EROFS"]);
 /** Errors of network file systems and disks that may be temporary. */
 const unreachableCodes = new Set([
@@ -26,7 +25,7 @@ export function directoryError(
   if (error instanceof BackupError) return error;
   const code = codeOf(error) ?? "";
   const what = `The backup volume ${at.uri} could not ${doing}: ${messageOf(error).slice(0, 300)}.`;
-  if (fullCodes.has(code)) {
+  if (isDiskFull(error) || code === "EFBIG") {
     return new BackupError(
       "DestinationFull",
       `${what} It has ${freeSpace(at.directory)} left. The unfinished file was removed and earlier ` +

@@ -16,6 +16,7 @@ import {
 } from "../../../cli/index.ts";
 import { type Client, HashedTail, RpcError } from "../../../client/index.ts";
 import { bytesOfText } from "../../../lib/bytes/byte-text.ts";
+import { isDiskFull } from "../../../lib/caught.ts";
 import { GatheringWriter } from "../../gathering-writer.ts";
 import { endpointsOf, openClient } from "../../globals.ts";
 import { type LoadWork, snapshotFileCommands } from "../offline/snapshot-file.ts";
@@ -131,7 +132,7 @@ async function putInPlace(part: string, path: string): Promise<void> {
 
 function asInterrupted(error: unknown, part: string): CommandError {
   if (error instanceof CommandError) return error;
-  if ((error as { code?: unknown }).code === "ENOSPC") {
+  if (!(error instanceof RpcError) && isDiskFull(error)) {
     return interrupted(
       `could not write snapshot (write ${part}: no space left on device). Nothing was left behind. ` +
         "Free space, or save to a larger volume",

@@ -1,6 +1,6 @@
 /** Reduces Kubernetes objects to the fields that planning needs. Pure. */
 import { type JobReport, parseJobReport } from "../../../../backup/index.ts";
-import { mentionsFullDisk } from "../../../../lib/caught.ts";
+import { isDiskFull } from "../../../../lib/caught.ts";
 import {
   controllerOf,
   isControlledBy,
@@ -125,7 +125,7 @@ export function stuckFacts(
 /** A full volume has no exit code of its own, so it is recognised by the text of the error. */
 export function exitFacts(exit: ObservedPod["exit"]): Pick<ObservedPod, "exit" | "outOfSpace"> {
   if (exit === undefined) return {};
-  return mentionsFullDisk(exit.message) ? { exit, outOfSpace: true } : { exit };
+  return isDiskFull(exit.message) ? { exit, outOfSpace: true } : { exit };
 }
 
 export function reducePod(pod: Pod, nowMs: number): ObservedPod {
