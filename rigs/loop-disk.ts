@@ -123,7 +123,7 @@ function run(program: string, ...args: string[]): void {
 /** The reason to skip the test, or false. */
 export function obstacle(type: FileSystem = "ext4"): string | false {
   if (!mayMount()) return "needs the right to mount a file system";
-  for (const program of [`mkfs.${type}`, "mount", "unshare", "perl", "fsfreeze"]) {
+  for (const program of [`mkfs.${type}`, "mount", "unshare", "perl", "fsfreeze", "setpriv"]) {
     try {
       execFileSync("sh", ["-c", `command -v ${program}`], { stdio: "ignore" });
     } catch {

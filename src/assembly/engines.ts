@@ -17,6 +17,8 @@ interface EnginesOptions {
   readonly reserve: SpaceReserve;
   /** Before the boot ends, a long turn delays nobody, and the start reports a read error itself. */
   readonly hasBooted: () => boolean;
+  /** Whether the member can go on while its engine takes no writes. */
+  readonly canWaitForSpace: () => boolean;
   readonly onFatal: (error: Error) => void;
   readonly onPut?: ((valueBytes: number) => void) | undefined;
 }
@@ -44,6 +46,7 @@ export class Engines {
   /** The current engine, and the one that a snapshot may be filling. */
   #dirs: readonly string[] = [];
   #warnAtMs = 0;
+  #warnOfSpaceAtMs = 0;
 
   constructor(options: EnginesOptions) {
     this.#options = options;
@@ -70,6 +73,7 @@ export class Engines {
     const engine = await openRocksEngine(dir, {
       sharesDisk: true,
       reserve,
+      waitsForSpace: () => this.#waitsForSpace(),
       onPut,
       onMerge: exitDespite,
       onBuffers: (count) => hasBooted() && countGarbage(count),
@@ -114,6 +118,17 @@ export class Engines {
       if (suggestsEngineDamage(error)) throw error;
       logger.warn("cannot check the storage engine", { error: error.message });
     });
+  }
+
+  #waitsForSpace(): boolean {
+    const { canWaitForSpace, logger } = this.#options;
+    if (!canWaitForSpace()) return false;
+    if (performance.now() >= this.#warnOfSpaceAtMs) {
+      this.#warnOfSpaceAtMs = performance.now() + warningPauseMs;
+      const advice = "free space now, because the member exits when its log or its backlog is full";
+      logger.error(`the disk is full, and the storage engine waits for space; ${advice}`);
+    }
+    return true;
   }
 
   #readFailed(error: Error & { readonly code?: unknown }): void {

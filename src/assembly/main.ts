@@ -52,6 +52,7 @@ import {
 import { loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
+import { allocateBeyondEnd } from "./allocate.ts";
 import { buildClientPort, type ClientPort } from "./client-port.ts";
 import { refuseCopiedSnapshot } from "./copied-snapshot.ts";
 import { openDataFolder } from "./data-folder.ts";
@@ -191,6 +192,7 @@ class ServerProcess {
       logger,
       reserve: this.#reserve,
       hasBooted: () => this.#member !== undefined,
+      canWaitForSpace: () => this.#member?.canDoWithoutEngine === true,
       onFatal: (error) => this.#fatal(error),
       onPut: reuseLargeBlocks(env, config.memoryBytes ?? containerLimit(), logger),
     });
@@ -201,6 +203,7 @@ class ServerProcess {
       refresh: () => this.#clientPort?.rpc.refresh(),
       threads: () => this.#clientPort?.rpc.figures() ?? [],
       plainConnections: () => this.#plainClients.connections,
+      reserve: this.#reserve,
       quoinVersion,
       extensive: config.metrics === "extensive",
       gates: [...config.featureGates].map(([name, on]) => ({ name, on, beta: isBeta(name) })),
@@ -255,7 +258,7 @@ class ServerProcess {
       clock: this.#clock,
       logger: this.#logger,
     });
-    const disk = this.#held.over(createDisk(this.#reserve));
+    const disk = this.#held.over(createDisk(this.#reserve, allocateBeyondEnd));
     await openDataFolder(disk, this.#config.dataDir);
     this.#folders.hold();
     this.#tls = await openTls(this.#config, this.#logger);
@@ -351,7 +354,8 @@ class ServerProcess {
       this.#notifier?.ready();
       void forgetFormer(options.dataDir, ports);
       tryFiles();
-      this.#reserve.keepIn(this.#held.route(booted.snapDir));
+      // One after the other, because each checks what is free.
+      void member.allocateLog().then(() => this.#reserve.keepIn(this.#held.route(booted.snapDir)));
     });
     this.#logger.info("starting etcd server", {
       "local-member-id": hexId(member.id),

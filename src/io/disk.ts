@@ -10,15 +10,18 @@ const partsMax = 1024;
 const fileMode = 0o600;
 const dirMode = 0o700;
 
+/** `File.allocate` for a descriptor. Node has no such call. */
+type Allocate = (fd: number, bytes: number) => Promise<boolean>;
+
 /** A call that finds the disk full is repeated with space from `reserve`. A sync is never repeated. */
-export function createDisk(reserve?: SpaceReserve): Disk {
+export function createDisk(reserve?: SpaceReserve, allocate?: Allocate): Disk {
   const withSpace = <T>(change: () => Promise<T>): Promise<T> =>
     change().catch((error: unknown) => repeatWithSpace(reserve, error, change));
   return {
     async open(path, options) {
       const { O_RDONLY, O_RDWR, O_CREAT } = fs.constants;
       const flags = options?.readOnly ? O_RDONLY : options?.create ? O_RDWR | O_CREAT : O_RDWR;
-      return new NodeFile(path, await withSpace(() => openFd(path, flags)), reserve);
+      return new NodeFile(path, await withSpace(() => openFd(path, flags)), reserve, allocate);
     },
     async exists(path) {
       try {
@@ -96,12 +99,14 @@ const isFolder = (path: string): Promise<boolean> =>
  */
 class NodeFile implements File {
   readonly path: string;
+  readonly allocate: File["allocate"];
   readonly #fd: number;
   readonly #reserve: SpaceReserve | undefined;
   #syncedFd: number | undefined;
 
-  constructor(path: string, fd: number, reserve: SpaceReserve | undefined) {
+  constructor(path: string, fd: number, reserve: SpaceReserve | undefined, allocate?: Allocate) {
     this.path = path;
+    this.allocate = allocate && ((bytes) => allocate(fd, bytes));
     this.#fd = fd;
     this.#reserve = reserve;
   }

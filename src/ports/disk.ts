@@ -26,7 +26,7 @@ export interface Disk {
 
 /** Disk space that the process holds, and gives up when one of its writes finds the disk full. */
 export interface SpaceReserve {
-  /** What it holds on the folder's file system. That counts as free. */
+  /** What a release would make available on the folder's file system. That counts as free. */
   heldBytesAt(dir: string): Promise<number>;
   /** Frees at least `bytes`, or all that is left. False if nothing was left. */
   release(bytes: number): Promise<boolean>;
@@ -43,6 +43,12 @@ export interface File {
   writeDurably(parts: readonly Uint8Array[], at: number): Promise<void>;
   /** A blocking `writeDurably`. Throws the system's error. Not every Disk provides it. */
   writeDurablyNow?(bytes: Uint8Array, at: number): void;
+  /**
+   * Takes the space for the file's first `bytes`, so that writes there succeed on a full disk. The size
+   * and the content stay as they are. False if that has failed, which may leave a part taken. `truncate`
+   * frees what lies beyond the end. It must settle before `close`. Not every Disk provides it.
+   */
+  readonly allocate?: ((bytes: number) => Promise<boolean>) | undefined;
   /** fdatasync: what was written before this call is durable once it resolves. */
   sync(): Promise<void>;
   /** Reads up to `length` bytes at `at`; shorter at the end of the file. It may use the memory of `spare`. */

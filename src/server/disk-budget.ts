@@ -35,6 +35,13 @@ export function diskBudgetOf(sizeBytes: number): DiskBudget | undefined {
   };
 }
 
+/**
+ * The free space from which the WAL allocates its segments ahead. That takes up to two segments, and the
+ * reserve counts as free. On a small disk it must leave room for the engine's garbage and for a merge.
+ */
+export const roomToAllocate = (budget: DiskBudget | undefined, stateBytes: number): number =>
+  budget === undefined ? 256 << 20 : budget.sizeBytes / 16 + 2 * stateBytes;
+
 /** The budget for the file system of `dir`, which need not exist yet. Never rejects. */
 export async function readDiskBudget(disk: Disk, dir: string): Promise<DiskBudget | undefined> {
   try {

@@ -16,6 +16,7 @@ const createEngines = (): Engines =>
   new Engines({
     held: new HeldFolders(),
     logger: memberPorts().logger,
+    canWaitForSpace: () => false,
     reserve: new ReserveFile(memberPorts().logger),
     hasBooted: () => false,
     onFatal: assert.ifError,

@@ -11,6 +11,7 @@ import type { Member } from "../../rigs/members/member.ts";
 import { fillDisk, membersOnDisks, putRandom, watchSpace } from "../../rigs/members/small-disks.ts";
 import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
+import type { LeaseId } from "../../src/core/types.ts";
 
 const skip = obstacle();
 const mib = 2 ** 20;
@@ -54,20 +55,27 @@ test("on 100 MiB overwrites never fill the disk, and a member joins at the quota
   t.diagnostic(`least free space: ${(leastFree() / mib).toFixed(1)} MiB`);
 });
 
-/** The size of the member's file without a name. */
-function reservedBytes({ pid }: Member): number {
-  const descriptors = fs.readdirSync(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`);
-  // A descriptor may be closed meanwhile.
-  const files = descriptors.map((path) => fs.statSync(path, { throwIfNoEntry: false }));
-  return files.find((file) => file?.isFile() && file.nlink === 0)?.size ?? 0;
+async function gauge(member: Member, name: string): Promise<number> {
+  const page = await (await fetch(`${member.endpoint}/metrics`)).text();
+  return Number(new RegExp(`^${name} (.*)$`, "m").exec(page)?.[1]);
 }
 
-/** The disk has 512 MiB. So a memtable has about 4 MiB, and the reserve four times that. */
-async function memberWithReserve(stack: AsyncDisposableStack, type?: FileSystem): Promise<Member> {
-  const [member] = (await membersOnDisks(stack, 1, 512 * mib, [], type)) as [Member];
+const reservedBytes = (member: Member): Promise<number> =>
+  gauge(member, "quoin_disk_reserve_bytes");
+const missingBytes = (member: Member): Promise<number> =>
+  gauge(member, "quoin_disk_reserve_missing_bytes");
+
+/** With 512 MiB, a segment and a memtable have about 4 MiB, and the reserve four times that. */
+async function memberWithReserve(
+  stack: AsyncDisposableStack,
+  type?: FileSystem,
+  sizeBytes = 512 * mib,
+): Promise<Member> {
+  const [member] = (await membersOnDisks(stack, 1, sizeBytes, [], type)) as [Member];
   member.start();
   await member.ready();
-  await until("the reserve", async () => reservedBytes(member) > 12 * mib);
+  await until("the reserve", async () => (await reservedBytes(member)) > 12 * mib);
+  assert.equal(await missingBytes(member), 0);
   return member;
 }
 
@@ -109,19 +117,54 @@ test("the log takes the reserve in parts, so that other programs do not get the 
   await client.kv.put("first", "");
   await client.maintenance.hashKv(member.endpoint);
   fillDisk(member, 0);
-  for (let i = 0; i < mib / valueBytes; i++)
-    await client.kv.put(`key/${i}`, randomBytes(valueBytes));
-  assert.ok(reservedBytes(member) > 8 * mib);
+  // These pass the log's two segments, and give the engine no rows.
+  for (let i = 0; i < (8 * mib) / valueBytes; i++) {
+    const put = client.kv.put("key", randomBytes(valueBytes), { lease: 1n as LeaseId });
+    await assert.rejects(put, /lease not found/);
+  }
+  assert.ok((await reservedBytes(member)) > 8 * mib);
+  assert.ok((await missingBytes(member)) > 0);
   assert.match(fs.readFileSync(member.logFile, "utf8"), /the member uses its reserve/);
 });
 
+// Root's share exceeds the reserve, so the member gets no block that it does not own already.
+test("on an ext4 that root has filled, a member takes more than etcd's segment, and catches up", {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const member = await memberWithReserve(stack, "ext4", 9000 * mib);
+  using client = member.client();
+  const makeRoom = fillDisk(member, 0, 0);
+  const puts = 66;
+  for (let i = 0; i < puts; i++) await client.kv.put(`key/${i}`, randomBytes(mib));
+  await until("the engine's wait", async () => /engine waits for space/.test(member.log()), 60);
+  assert.equal(await missingBytes(member), 128 * mib);
+  await client.kv.put(`key/${puts}`, "");
+  assert.equal((await client.kv.get(`key/${puts - 1}`)).kvs[0]?.value.length, mib);
+
+  makeRoom();
+  const { hash } = await client.maintenance.hashKv(member.endpoint);
+  const walDir = join(member.dataDir, "member", "wal");
+  const first = fs.statSync(join(walDir, "0000000000000000-0000000000000000.wal"));
+  assert.ok(first.blocks * 512 < first.size + mib, "an ended segment keeps no spare space");
+  await member.stop("SIGKILL");
+  member.start();
+  await member.ready();
+  using again = member.client();
+  assert.equal((await again.maintenance.hashKv(member.endpoint)).hash, hash);
+});
+
 /** Writes until the member has ended, which it may do before it serves. */
-async function writeToTheEnd(member: Member, written: Map<string, string>): Promise<void> {
+async function writeToTheEnd(
+  member: Member,
+  written: Map<string, string>,
+  bytes: number,
+): Promise<void> {
   using client = member.client({ dialTimeoutMs: 200 });
   await until(`${member.name} to end`, async () => {
     while (member.running) {
       const key = `key/${written.size}`;
-      const value = key.padEnd(20_000, key);
+      const value = key.padEnd(bytes, key);
       await client.kv.put(key, value, { timeoutMs: 1000 });
       written.set(key, value);
     }
@@ -143,8 +186,10 @@ for (const isLogApart of [false, true]) {
   const what = isLogApart ? "the engine's disk" : "its only disk";
   test(`a member says that ${what} is full, and returns with all writes`, { skip }, async () => {
     await using stack = new AsyncDisposableStack();
-    const own = [...flags];
-    const [member] = (await membersOnDisks(stack, 1, diskBytes, own)) as [Member];
+    // While the log has room, the member goes on until 64 MiB wait for the engine.
+    const scale = isLogApart ? 5 : 1;
+    const own = [`--quota-backend-bytes=${scale * quotaBytes}`];
+    const [member] = (await membersOnDisks(stack, 1, scale * diskBytes, own)) as [Member];
     if (isLogApart) own.push(`--wal-dir=${join(member.logFile, "..", "wal")}`);
     const written = new Map<string, string>();
     member.start();
@@ -153,7 +198,7 @@ for (const isLogApart of [false, true]) {
     for (const leftBytes of [mib, 0, 16 * 1024, 2 * mib]) {
       const makeRoom = fillDisk(member, leftBytes);
       if (!member.running) member.start();
-      await writeToTheEnd(member, written);
+      await writeToTheEnd(member, written, scale * 20_000);
       await assertEndedForSpace(member);
       makeRoom();
     }

@@ -37,6 +37,8 @@ interface MetricsSources {
   readonly threads?: () => readonly ThreadFigures[];
   /** Open plaintext connections on client ports that serve TLS too. */
   readonly plainConnections?: () => number;
+  /** The disk space that the process holds for a full disk, and how much it would like to hold. */
+  readonly reserve?: { readonly heldBytes: number; readonly wantedBytes: number };
   readonly quoinVersion: string;
   /** --metrics=extensive: also how long calls take. */
   readonly extensive: boolean;
@@ -85,6 +87,7 @@ export class Metrics {
     addReadings(registry, "gauge", "quoin_client_plaintext_connections", plain, () => [
       [{}, sources.plainConnections?.() ?? 0],
     ]);
+    this.#reserveMetrics();
     addClientMetrics(registry, sources.member);
     addQuotaMetrics(registry, sources.member);
     addThreadMetrics(registry, () => sources.threads?.() ?? []);
@@ -109,6 +112,18 @@ export class Metrics {
       this.#scraping--;
       this.#scrapes.set(code, (this.#scrapes.get(code) ?? 0) + 1);
     }
+  }
+
+  #reserveMetrics(): void {
+    const { reserve } = this.#sources;
+    const held = "Disk space that the member holds in case the disk fills.";
+    addReadings(this.registry, "gauge", "quoin_disk_reserve_bytes", held, () => [
+      [{}, reserve?.heldBytes ?? 0],
+    ]);
+    const missing = "The part of the disk reserve that is used, or that the member could not take.";
+    addReadings(this.registry, "gauge", "quoin_disk_reserve_missing_bytes", missing, () => [
+      [{}, reserve === undefined ? 0 : Math.max(0, reserve.wantedBytes - reserve.heldBytes)],
+    ]);
   }
 
   #localId(): string | undefined {

@@ -21,6 +21,8 @@ const flushPollMs = 1;
 /** RocksDB checks every 5 s whether it has space to resume, and then flushes. */
 const resumeMs = 15_000;
 const resumePollMs = 100;
+/** Each attempt copies its batch, and the wait for space may take hours. */
+const waitPollMs = 1000;
 /** What a memtable needs for an entry besides its value, with a short key. */
 const entryBytes = 64;
 /** RocksDB takes a memtable for full a little below its size. */
@@ -85,17 +87,32 @@ export class MergeStuck extends Error {
   }
 }
 
+/** Whether the engine's owner can do without it until the disk has room again. */
+export type WaitsForSpace = () => boolean;
+
 /** RocksDB refuses all writes once one has found the disk full, and resumes by itself when there is space. */
 export class FullDiskRetry {
+  readonly #dir: string;
+  readonly #memtableBytes: number;
   readonly #reserve: SpaceReserve | undefined;
+  readonly #waitsForSpace: WaitsForSpace | undefined;
   /** Calls that fail together share one release, and so one deadline. */
   #untilMs = 0;
+  /** When the disk was last seen without the room that RocksDB needs to resume. */
+  #fullAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(reserve: SpaceReserve | undefined) {
-    this.#reserve = reserve;
+  constructor(
+    dir: string,
+    memtableBytes: number,
+    options: { reserve?: SpaceReserve | undefined; waitsForSpace?: WaitsForSpace | undefined },
+  ) {
+    this.#dir = dir;
+    this.#memtableBytes = memtableBytes;
+    this.#reserve = options.reserve;
+    this.#waitsForSpace = options.waitsForSpace;
   }
 
-  /** `call` must be safe to repeat. Without a reserve, its first failure is final. */
+  /** `call` must be safe to repeat. Without a reserve and `waitsForSpace`, its first failure is final. */
   async run<T>(call: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -103,10 +120,20 @@ export class FullDiskRetry {
       } catch (error) {
         if (!isDiskFull(error) || error instanceof MergeStuck) throw error;
         await this.release();
-        if (performance.now() >= this.#untilMs) throw error;
-        await pause(resumePollMs);
+        if (await this.#lacksRoom()) this.#fullAtMs = performance.now();
+        const nowMs = performance.now();
+        if (nowMs < this.#untilMs) await pause(resumePollMs);
+        // After some failures RocksDB never resumes. So the wait ends once there has been room for a while.
+        else if (nowMs < this.#fullAtMs + resumeMs && this.#waitsForSpace?.())
+          await pause(waitPollMs);
+        else throw error;
       }
     }
+  }
+
+  async #lacksRoom(): Promise<boolean> {
+    const freeBytes = await freeBytesAt(this.#dir, undefined).catch(() => undefined);
+    return freeBytes !== undefined && freeBytes < spareMemtables * this.#memtableBytes;
   }
 
   /** The engine cannot tell how much it needs, so it gets the whole reserve. */

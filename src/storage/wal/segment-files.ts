@@ -1,6 +1,7 @@
 // The segment files of a WAL that is open for writing: creates, switches and deletes them.
 
 import { dirname } from "node:path";
+import { messageOf } from "../../lib/caught.ts";
 import type { Disk, File } from "../../ports/index.ts";
 import { type SegmentName, segmentName, ZeroAhead } from "./segments.ts";
 import type { WalOptions } from "./types.ts";
@@ -27,10 +28,17 @@ export class SegmentFiles {
   readonly #options: WalOptions;
   readonly #segments: SegmentName[];
   #tail: Tail;
-  /** The next segment's file, prepared in the background. */
+  /** The next segment's file, created in the background. */
+  #nextFile: Promise<File> | undefined;
+  /** That file with its first zeros. */
   #next: Promise<Tail> | undefined;
   #nextNumber = 0;
   #meanAppendBytes = 0;
+  /** Set while segments are allocated ahead. It tells how much must be free for that. */
+  #roomBytes: (() => number) | undefined;
+  /** The last attempt to allocate. No file is closed before it has ended. */
+  #allocating: Promise<void> | undefined;
+  #isCutting = false;
 
   private constructor(
     options: WalOptions,
@@ -104,16 +112,27 @@ export class SegmentFiles {
     await file.writeDurably(parts, at);
   }
 
+  /** See `Wal.allocateAhead`. */
+  async allocateAhead(roomBytes: () => number): Promise<void> {
+    if (this.#tail.file.allocate === undefined) return;
+    this.#roomBytes = roomBytes;
+    // A cut ends with an attempt of its own.
+    if (!this.#isCutting) this.#beginAllocation();
+    await this.#allocating;
+  }
+
   removeOldest(): Promise<void> {
     const oldest = this.#segments.shift() as SegmentName;
     return this.#options.disk.remove(`${this.dir}/${oldest.name}`);
   }
 
   async close(): Promise<void> {
+    if (this.#allocating !== undefined) await this.#allocating;
     await this.#tail.zeros.settle();
     await this.#tail.file.close();
-    const next = await this.#next?.catch(() => undefined);
-    await next?.file.close();
+    await this.#next?.catch(() => undefined);
+    const next = await this.#nextFile?.catch(() => undefined);
+    await next?.close();
   }
 
   /**
@@ -122,8 +141,11 @@ export class SegmentFiles {
    */
   async cut(name: SegmentName, head: Uint8Array): Promise<void> {
     const { disk, logger } = this.#options;
+    this.#isCutting = true;
+    if (this.#allocating !== undefined) await this.#allocating;
     this.prepareNext();
     const next = await (this.#next as Promise<Tail>);
+    this.#nextFile = undefined;
     this.#next = undefined;
     // `head` includes the rest of its batch. Zeros for all of it would take a sync for each step.
     const grows = await next.zeros.pass(head.byteLength + probeBytes.byteLength);
@@ -134,32 +156,70 @@ export class SegmentFiles {
     await disk.syncDir(this.dir);
     this.syncs++;
     await this.#tail.zeros.settle();
+    if (this.#allocating !== undefined) await freeBeyondEnd(this.#tail.file);
     await this.#tail.file.close();
     this.#tail = next;
     this.#segments.push(name);
+    this.#isCutting = false;
+    this.#beginAllocation();
     logger.info("created a new WAL segment", { path });
   }
 
   prepareNext(): void {
     if (this.#next !== undefined) return;
-    const path = preparedPath(this.dir, this.#nextNumber++ % 2);
-    this.#next = this.#prepare(path);
+    this.#next = this.#prepare();
     this.#next.catch(() => {});
   }
 
-  async #prepare(path: string): Promise<Tail> {
-    const { disk } = this.#options;
-    await disk.remove(path);
-    const tail = this.#tailOf(await disk.open(path, { create: true }), 0);
+  async #prepare(): Promise<Tail> {
+    // If an early attempt has failed, the disk may have room by now.
+    this.#nextFile = this.#nextFile?.catch(() => this.#createNext()) ?? this.#createNext();
+    const tail = this.#tailOf(await this.#nextFile, 0);
     await tail.zeros.reserve(1);
     return tail;
   }
 
+  async #createNext(): Promise<File> {
+    const { disk } = this.#options;
+    const path = preparedPath(this.dir, this.#nextNumber++ % 2);
+    await disk.remove(path);
+    return await disk.open(path, { create: true });
+  }
+
+  #beginAllocation(): void {
+    if (this.#roomBytes === undefined) return;
+    this.#allocating = this.#allocate(this.#roomBytes()).catch((error: unknown) => {
+      // Each further attempt could use up a user's quota for a moment, which the engine does not survive.
+      this.#roomBytes = undefined;
+      this.#options.logger.info("cannot allocate the WAL's space ahead", {
+        error: messageOf(error),
+      });
+    });
+  }
+
+  async #allocate(roomBytes: number): Promise<void> {
+    if ((await this.#options.disk.freeBytes(this.dir)) < roomBytes) return;
+    // A segment's last save ends beyond `segmentBytes`.
+    const bytes = this.segmentBytes + this.#stepBytes;
+    this.#nextFile ??= this.#createNext();
+    const next = await this.#nextFile;
+    if ((await next.allocate?.(bytes)) && (await this.#tail.file.allocate?.(bytes))) return;
+    // A user's quota may be used up now. The next file gives its part back, unless it is being written.
+    if (this.#next === undefined) {
+      this.#nextFile = freeBeyondEnd(next).then(() => next);
+      await this.#nextFile;
+    }
+    throw new Error(`the file system has not allocated ${bytes} bytes`);
+  }
+
+  /** Small segments also get several steps, so that the simulator exercises them. */
+  get #stepBytes(): number {
+    return Math.min(zeroStepBytes, Math.ceil(this.segmentBytes / 8));
+  }
+
   #tailOf(file: File, frontier: number): Tail {
-    const limit = this.segmentBytes;
-    // Small segments also get several steps, so that the simulator exercises them.
-    const step = Math.min(zeroStepBytes, Math.ceil(limit / 8));
-    const zeros = new ZeroAhead(file, frontier, limit, step, () => this.syncs++);
+    const onStep = (): number => this.syncs++;
+    const zeros = new ZeroAhead(file, frontier, this.segmentBytes, this.#stepBytes, onStep);
     void zeros.reserve(frontier);
     return { file, zeros };
   }
@@ -168,6 +228,15 @@ export class SegmentFiles {
 /** etcd's name for a segment that is being prepared. */
 const preparedPath = (dir: string, number: number): string => `${dir}/${number}.tmp`;
 const preparedPattern = /^[01]\.tmp$/;
+
+/** Frees the space that is allocated and was not written. No write may be under way. Never rejects. */
+async function freeBeyondEnd(file: File): Promise<void> {
+  try {
+    await file.truncate(await file.size());
+  } catch {
+    // The space is then freed with the file.
+  }
+}
 
 /** Makes the entries of `dir`, and `dir` itself, durable. */
 async function syncWithParent(disk: Disk, dir: string): Promise<void> {

@@ -345,6 +345,14 @@ export class Wal {
     return this.#submit();
   }
 
+  /**
+   * From now on allocates the present and the next segment, whenever `roomBytes()` are free
+   * (src/storage/wal/DESIGN.md#allocation). Resolves after the first attempt, and never rejects.
+   */
+  async allocateAhead(roomBytes: () => number): Promise<void> {
+    if (!this.#closed) await this.#files.allocateAhead(roomBytes);
+  }
+
   /** Waits for what was saved, then closes the files. */
   async close(): Promise<void> {
     if (this.#closed) return;

@@ -27,7 +27,7 @@ export const families = {
   space: {
     adds: "disks fill up under any file",
     seeds: ["space/20", "space/43", ...[6, 18, 31].map((n) => `space/behind/${n}`)],
-    troubles: ["no space: log", "no space: engine"],
+    troubles: ["no space: log", "no space: engine", "the log allocates ahead"],
   },
   limits: {
     adds: "the engine's batches and dirty rows have small limits, so that applying waits",

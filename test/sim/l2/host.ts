@@ -245,6 +245,7 @@ export class Host {
       const before = `${committedBefore} was committed before its start`;
       this.#cluster.fail(`${this.name} is ready at entry ${member.appliedIndex}, but ${before}`);
     });
+    member.whenReady(() => void member.allocateLog());
     this.member = member;
     this.log = durable;
     for (const f of this.#cluster.onBoot) f(this, member);

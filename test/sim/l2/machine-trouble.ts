@@ -31,6 +31,9 @@ function fillDisks(w: World2): void {
     disk.faults.roomBytes = Number.POSITIVE_INFINITY;
     disk.faults.freeBytes = Number.MAX_SAFE_INTEGER;
   };
+  // The other hosts have a file system without fallocate.
+  for (const { disk } of w.list.filter(({ slot }) => slot % 2 === 0))
+    disk.faults.onAllocated = () => w.happened("the log allocates ahead");
   w.repeat("space trouble", w.swarm.nemesisUs, (random) => {
     const host = random.pick(w.list);
     const { faults } = host.disk;

@@ -16,6 +16,8 @@ export interface DiskFaults {
   freeBytes: number;
   /** All files together can grow by this much. A write beyond it is cut short with ENOSPC. */
   roomBytes: number;
+  /** Called for each `allocate` that succeeds. Without it, files have no such call. */
+  onAllocated?: () => void;
   /** The next sync fails with EIO. */
   failNextSync: boolean;
   /** The next sync (EIO) or write (ENOSPC) of a file in this folder fails. */
@@ -212,14 +214,23 @@ export class SimDisk implements Disk {
   }
 
   #file(path: string, inode: Inode): File {
+    const ownedBytes = (): number => Math.max(inode.bytes.length, inode.allocatedBytes);
+    const allocate = async (bytes: number): Promise<boolean> => {
+      await this.#pause();
+      const fitting = Math.min(bytes, ownedBytes() + this.faults.roomBytes);
+      const fits = this.take(bytes - ownedBytes(), path);
+      inode.allocatedBytes = Math.max(inode.allocatedBytes, fitting);
+      if (fits) this.faults.onAllocated?.();
+      return fits;
+    };
     const write = (parts: readonly Uint8Array[], at: number): Change => {
       // The bytes are taken now: the caller may reuse its buffers once the call has returned.
       const change: Change = { kind: "write", at, bytes: new Uint8Array(Buffer.concat(parts)) };
       const isFull = at + change.bytes.length > this.faults.capacityBytes;
       if (isFull || this.#happens("ENOSPC", path)) throw systemError("ENOSPC", path);
       if (this.#actor.dead) return change;
-      const fitting = inode.bytes.length + this.faults.roomBytes - at;
-      if (!this.take(at + change.bytes.length - inode.bytes.length, path)) {
+      const fitting = ownedBytes() + this.faults.roomBytes - at;
+      if (!this.take(at + change.bytes.length - ownedBytes(), path)) {
         if (fitting > 0) inode.apply({ ...change, bytes: change.bytes.subarray(0, fitting) });
         throw systemError("ENOSPC", path);
       }
@@ -228,6 +239,7 @@ export class SimDisk implements Disk {
     };
     return {
       path,
+      allocate: this.faults.onAllocated && allocate,
       write: async (parts, at) => {
         write(parts, at);
         await this.#pause();

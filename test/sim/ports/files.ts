@@ -11,10 +11,13 @@ export type Change =
 /** One file's content: what programs see, what is durable, and the changes between. */
 export class Inode {
   bytes = new Uint8Array(0);
+  /** Writes up to here take no further space, even beyond the end. */
+  allocatedBytes = 0;
   #durable = new Uint8Array(0);
   #pending: Change[] = [];
 
   apply(change: Change): void {
+    if (change.kind === "truncate") this.allocatedBytes = 0;
     this.bytes = changed(this.bytes, change);
     this.#pending.push(change);
   }
