@@ -89,7 +89,6 @@ export async function findTarget(
   const choice = typeof source === "string" ? undefined : source;
   const resolve = (graph: Graph): FoundTarget => ({
     store,
-    graph,
     ...chooseTryingDamagedSegments(graph, target, choice),
   });
   const reread = async (): Promise<FoundTarget> => resolve(await readGraph(store));
@@ -143,9 +142,10 @@ function chooseTryingDamagedSegments(
   graph: Graph,
   target: ArchiveTarget | undefined,
   choice: BackupChoice | undefined,
-): ChosenState {
+): ChosenState & Pick<FoundTarget, "graph"> {
+  const chooseIn = (it: Graph) => ({ graph: it, ...choose(it, target, choice) });
   try {
-    return choose(graph, target, choice);
+    return chooseIn(graph);
   } catch (error) {
     if (!isOf(error, ["TargetUnavailable"]) || !isPoint(target)) throw error;
     const { prefix, contents } = graph.own;
@@ -154,7 +154,7 @@ function chooseTryingDamagedSegments(
       return withStretches({ ...history, segments, damagedSegments: [] });
     });
     try {
-      return choose(graphOf({ prefix, contents: { ...contents, histories } }), target, choice);
+      return chooseIn(graphOf({ prefix, contents: { ...contents, histories } }));
     } catch {
       throw error;
     }

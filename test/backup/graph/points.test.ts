@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { writeRejection } from "../../../src/backup/archive/rejections.ts";
 import type { ArchiveTarget } from "../../../src/backup/archive-types.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { ownHistories, readGraph } from "../../../src/backup/reading/index.ts";
@@ -78,6 +79,15 @@ for (const [kind, at] of Object.entries(pointsAt)) {
     assert.equal((await lookUp(bucket, at(12))).warning, undefined);
   });
 }
+
+test("a point in a damaged segment of a replaced cluster is tried", async () => {
+  const bucket = new TestBucket();
+  const { id } = (await bucket.archive(original, 10, 20)).history;
+  await bucket.save(restored("b", 30, ["a"], true), 30);
+  const [history] = (await bucket.graph()).own.contents.histories;
+  await writeRejection(bucket.placeOf(), id, history!.segments.at(-1)!);
+  assert.equal((await lookUp(bucket, { targetRevision: 15 })).point?.history, id);
+});
 
 test("a running cluster's histories are told from a twin's by the data's ID", async () => {
   const bucket = new TestBucket();

@@ -7,7 +7,7 @@
 import type { Readable } from "node:stream";
 import { BackupError, type BackupErrorCode } from "../../errors.ts";
 import type { HiddenObject, ListingRange, Lock, StoredObject } from "../../types.ts";
-import type { Transfer } from "../remote/download.ts";
+import type { ObjectBody } from "../remote/download.ts";
 
 /** Keys include the destination's prefix. A tag identifies an object's content. */
 export interface CloudService {
@@ -56,7 +56,7 @@ export interface WantedObject {
   readonly tag: string | undefined;
 }
 
-export interface Download extends Pick<Transfer, "tag" | "length" | "range"> {
+export interface Download extends Pick<ObjectBody, "tag" | "length" | "range"> {
   readonly body: Readable;
 }
 

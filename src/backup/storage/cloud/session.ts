@@ -2,7 +2,7 @@
 
 import { messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
-import type { Transfer } from "../remote/download.ts";
+import type { ObjectBody } from "../remote/download.ts";
 import { defaultTiming, retry } from "../remote/retry.ts";
 import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
 import type { CloudService, WantedObject } from "./service.ts";
@@ -71,7 +71,7 @@ export class CloudSession {
     wanted: WantedObject,
     offset: number,
     signal: AbortSignal | undefined,
-  ): Promise<Transfer> {
+  ): Promise<ObjectBody> {
     return this.try(doing, signal, async (attemptSignal, watchdog) => {
       const { body, ...headers } = await this.service.get(wanted, offset, attemptSignal);
       const chunks = body[Symbol.asyncIterator]();

@@ -5,7 +5,7 @@ import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import { unreachable } from "./verdict.ts";
 
 /** An answer with an object's bytes, from some offset to the end. */
-export interface Transfer {
+export interface ObjectBody {
   /** Changes when the object is replaced. */
   readonly tag: string | undefined;
   /** Headers Content-Length and Content-Range. */
@@ -22,7 +22,7 @@ export interface RemoteObject {
   readonly key: string;
   readonly uri: string;
   /** Requests the bytes from `offset` on, if the object still has the tag. It does its own retries. */
-  get(offset: number, tag: string | undefined): Promise<Transfer | "Absent" | "Replaced">;
+  get(offset: number, tag: string | undefined): Promise<ObjectBody | "Absent" | "Replaced">;
 }
 
 /** A download resumes this often in a row without getting data. */
@@ -36,7 +36,7 @@ export async function* resumableDownload(
 ): AsyncGenerator<Uint8Array> {
   let offset = 0;
   /** The answer that gave the first byte. */
-  let first: Transfer | undefined;
+  let first: ObjectBody | undefined;
   for (let breaks = 0; ; breaks++) {
     const transfer = await object.get(offset, first?.tag);
     if (transfer === "Absent") throw artifactMissing(object.key, object.uri);
@@ -67,7 +67,7 @@ export async function* resumableDownload(
 type End = { readonly kind: "closed" } | { readonly kind: "broken"; readonly error: unknown };
 
 /** Any failure counts as a broken connection. A lasting cause shows in the next request. */
-async function chunkOrEnd(transfer: Transfer): Promise<Uint8Array | End> {
+async function chunkOrEnd(transfer: ObjectBody): Promise<Uint8Array | End> {
   try {
     const next = await transfer.next();
     return next.done ? { kind: "closed" } : next.value;
@@ -79,8 +79,8 @@ async function chunkOrEnd(transfer: Transfer): Promise<Uint8Array | End> {
 /** A server may ignore the request's condition, or its range. */
 function assertContinues(
   object: RemoteObject,
-  first: Transfer,
-  { tag, range }: Transfer,
+  first: ObjectBody,
+  { tag, range }: ObjectBody,
   offset: number,
 ): void {
   if (tag !== first.tag) throw replaced(object);
