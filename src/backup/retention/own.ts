@@ -12,6 +12,7 @@ import type { StoredBackup } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
   beginMsOf,
+  endMsOf,
   forksOf,
   type Graph,
   hasOnlyLog,
@@ -47,7 +48,7 @@ type Run = OwnLineHint & { readonly lineage: string; readonly schedule: string |
  * Within this time, a cluster that only seemed replaced or moved stores again, or its user notices
  * that it does not.
  */
-const graceMs = 7 * 86_400_000;
+const sparedMs = 7 * 86_400_000;
 const dayMs = 86_400_000;
 /**
  * A run writes the key claim KEY.storing.json while it stores a backup. One that is older than this
@@ -97,9 +98,9 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
   for (const line of lines) {
     const sinceMs = line === own ? own.since : replacedMsOf(graph, line, lines);
     const later = lines.filter(({ since }) => since >= sinceMs);
-    const presentMs = presentMsOf(later, run, nowMs, graceMs);
+    const presentMs = presentMsOf(later, run, nowMs, sparedMs);
     const isInGrace = (backup: Manifest): boolean =>
-      presentMs - Math.max(beginMsOf(backup), sinceMs) < graceMs;
+      presentMs - Math.max(beginMsOf(backup), sinceMs) < sparedMs;
     const forks = forksOf(graph, line).filter((it) => !lines.includes(it));
     const spared = [...lastBackups(line, own).filter(isInGrace), ...sharedWithForks(line, forks)];
     for (const backup of spared) states.delete(backup);
@@ -119,14 +120,15 @@ function replacedMsOf(graph: Graph, line: Line, lines: readonly Line[]): number 
 }
 
 /**
- * The present without a clock's jump, as the backups of the run's schedule in these lines show it.
- * The start of a history and a backup by hand do not count. They never expire, so the step after
- * them would grow for ever, and would always pass for a jump.
+ * The present without a clock's jump, as these lines show it by the backups of the run's schedule
+ * and the ends of their logs. The start of a history and a backup by hand do not count. They never
+ * expire, so the step after them would grow for ever, and would always pass for a jump.
  */
 function presentMsOf(lines: readonly Line[], run: Run, nowMs: number, spanMs: number): number {
   const backups = lines.flatMap((it) => it.backups).filter((it) => isOwnedBy(run.schedule, it));
   const dated = backups.length > 0 ? backups : lines.map(({ newest }) => newest);
-  return nowWithoutJumpMs(dated.map(beginMsOf), nowMs, spanMs);
+  const logs = lines.flatMap((it) => it.histories);
+  return nowWithoutJumpMs([...dated.map(beginMsOf), ...logs.map(endMsOf)], nowMs, spanMs);
 }
 
 /** Whether the retention of this schedule, and no other, deletes the backup. */

@@ -134,6 +134,16 @@ test("a restore with a clock that has jumped ahead ends the week of only one rep
   assert.deepEqual(await staging.storedDays(), [...range(4, 10), 400]);
 });
 
+test("a log shows the jump of a save's clock after the backups before it have expired", async () => {
+  const staging = new Staging({ keepLast: 1 });
+  await staging.save(0);
+  await staging.restore(1);
+  const archiving = { ...staging.writer, schedule: "shop/log" };
+  await staging.bucket.archive(archiving, daySeconds, daySeconds + 10);
+  for (const day of [31, 31.1, 31.2, 31.3]) await staging.save(day);
+  assert.equal((await staging.storedDays())[0], 0);
+});
+
 test("the week of a replaced cluster that has saved again begins with the next restore", async () => {
   const staging = new Staging({ keepLast: 1 });
   await staging.save(0);
