@@ -160,6 +160,10 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
     if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
     return mayHaveDiverged(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs);
   }
+  // A rolled-back data directory can continue a line, which then also stands for the lives before it.
+  const ofLines = (life: Life): Life[] =>
+    life.birth === "rollback" && life.parent ? [life, ...ofLines(life.parent)] : [life];
+  const ran = [...new Set(lives.flatMap(ofLines))];
   if (target.kind === "revision") {
     const having = lives.filter((it) => it.at(target.revision));
     // The design asks for --history unless the histories share a base, or have one ID and continue each other.
@@ -179,12 +183,12 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
         ),
     );
     // A revision has no exact time, so any cluster that ran beside its life may have run then.
-    const hasRival = having.some((life) => lives.some((it) => it.ranBeside(life)));
+    const hasRival = having.some((life) => ran.some((it) => it.ranBeside(life)));
     return having.length > 1 || !areJoined || hasRival;
   }
   const { timeMs } = target;
   // Of two that ran side by side, either may have lived until its next segment was due.
-  const hasDiverged = (life: Life): boolean => lives.some((it) => it.ranBeside(life));
+  const hasDiverged = (life: Life): boolean => ran.some((it) => it.ranBeside(life));
   const endOf = (life: Life): number =>
     Math.max(
       life.endMs,
@@ -194,10 +198,10 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
     candidate.startMs - clocks.toleranceMs <= timeMs &&
     timeMs <= endOf(candidate) + clocks.toleranceMs;
   // A wrong clock can date the start or the end of a cluster that really ran beside the one with the time.
-  const hasMisdatedRival = mayBeMisdated(scene, startMs) && lives.filter(has).some(hasDiverged);
+  const hasMisdatedRival = mayBeMisdated(scene, startMs) && ran.filter(has).some(hasDiverged);
   return (
     hasMisdatedRival ||
-    lives.filter(has).length > 1 ||
+    ran.filter(has).length > 1 ||
     (Math.max(lives.length, records.length) > 1 && clocks.wasShownBlindly(timeMs))
   );
 }

@@ -21,12 +21,16 @@ export function passedRival(
   const { name, startMs, warning } = attempt;
   const isAlive = (life: Life): boolean =>
     life.startMs < timeMs - clocks.toleranceMs && timeMs + clocks.toleranceMs < life.endMs;
+  // A source that has handed over serves no client until it is reopened.
+  const isClosed = (life: Life): boolean =>
+    ledger.handedOver.has(life) &&
+    given.some((it) => it.descent.includes(life) && life.last.atMs < it.startMs);
   // A cluster of which the storage has nothing cannot be known.
   const isStored = (life: Life): boolean =>
     ledger.intactBackups(name, startMs).some((it) => it.life === life);
   const rivals = scene
     .livesOf(name)
-    .filter((it) => !given.includes(it) && isAlive(it) && isStored(it));
+    .filter((it) => !given.includes(it) && isAlive(it) && !isClosed(it) && isStored(it));
   const what = (rival: Life): string =>
     `${given.at(-1)} at ${timeText(timeMs)}, when ${rival} ran too`;
   const unnamed = rivals.find((it) => !isNamed(scene, it, warning));
