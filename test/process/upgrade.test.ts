@@ -3,13 +3,20 @@
 // could expose them to v3 clients.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../rigs/free-ports.ts";
-import { lacksHistory, Member, type Program, quoin, released } from "../../rigs/members/member.ts";
-import { firstRelease, latestRelease } from "../../rigs/releases.ts";
+import {
+  createMembers,
+  lacksHistory,
+  Member,
+  type Program,
+  quoin,
+  released,
+} from "../../rigs/members/member.ts";
+import { firstRelease, latestRelease, releases } from "../../rigs/releases.ts";
 import { Hopeless, until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import { CompareResult } from "../../src/core/mvcc/index.ts";
@@ -77,6 +84,30 @@ async function upgradeFrom(commit: string): Promise<void> {
     await Promise.all(members.map((m) => m[Symbol.asyncDispose]()));
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+for (const commit of releases) {
+  test(`an upgrade starts after a rollback to ${commit}, which has added and removed rows`, {
+    skip,
+  }, async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-upgrade-"));
+    await using member = (await createMembers(quoin, folder.path, 1, flags))[0] as Member;
+    const written = new Map<string, string>();
+    for (const [turn, program] of [quoin, released(folder.path, commit), quoin].entries()) {
+      member.start({ program });
+      await member.ready();
+      using client = member.client();
+      for (const [key, value] of written) assert.equal(await client.kv.getText(key), value);
+      for (let i = 0; i < 30; i++) {
+        written.set(`${turn}/${i % 20}`, "v".repeat(i));
+        await client.kv.put(`${turn}/${i % 20}`, "v".repeat(i));
+      }
+      written.delete(`${turn}/0`);
+      const { header } = await client.kv.delete(`${turn}/0`);
+      await client.kv.compact(header!.revision, { physical: true });
+      await member.stop(turn === 0 ? "SIGTERM" : "SIGKILL");
+    }
+  });
 }
 
 test("v3 keys that the first release stored under v2's prefix are reported, and no request reaches them", {

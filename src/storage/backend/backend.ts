@@ -2,6 +2,7 @@
 
 import type { Index, Revision } from "../../core/types.ts";
 import { type Hit, pause, type Reclaim, type Row } from "../../ports/index.ts";
+import { EngineDamage } from "./damage.ts";
 import { kindRange, revKeyBytes, revRowKey, rowKey } from "./keys.ts";
 import { decodeMeta } from "./meta.ts";
 import { LargeRowSizes, type RowSizes } from "./row-sizes.ts";
@@ -126,11 +127,17 @@ export class Backend {
   }
 
   /**
-   * Corrects the stored totals with those counted at startup. They are wrong if a version without
-   * `meta.rows` wrote to the engine. No row may be put or removed during the count.
+   * Compares the stored totals with those counted at startup, and throws EngineDamage if both differ.
+   * The first release maintains only the bytes, so one total alone is corrected. No row may be put or
+   * removed during the count.
    */
   counted(rows: number, bytes: number): void {
     if (rows === this.#rows && bytes === this.#logicalBytes) return;
+    if (this.#rows !== undefined && rows !== this.#rows && bytes !== this.#logicalBytes) {
+      throw new EngineDamage(
+        `it holds ${rows} revisions with ${bytes} bytes, but has recorded ${this.#rows} with ${this.#logicalBytes}`,
+      );
+    }
     this.#rows = rows;
     this.#logicalBytes = bytes;
     this.#metaChanged = true;

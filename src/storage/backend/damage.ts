@@ -1,3 +1,8 @@
+/** Quoin's own checks have found that the engine's files lost or changed data. */
+export class EngineDamage extends Error {
+  override readonly name = "EngineDamage";
+}
+
 /**
  * Recognizes the RocksDB errors that mean corrupted data. The binding uses EIO for corruption, disk
  * failures and a held lock alike, so the message decides. An unclear error does not count, because
@@ -20,6 +25,7 @@ const passing =
 
 /** Whether an error of the engine means that its files lost or changed data. */
 export function isEngineDamage(error: unknown): boolean {
+  if (error instanceof EngineDamage) return true;
   // Only Node's own file errors have `syscall`.
   if (!(error instanceof Error) || "syscall" in error) return false;
   const { code } = error as { code?: unknown };

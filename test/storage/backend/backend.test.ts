@@ -9,7 +9,12 @@ import {
   type Term,
 } from "../../../src/core/types.ts";
 import type { Clock } from "../../../src/ports/index.ts";
-import { Backend, type BackendOptions, type RevRow } from "../../../src/storage/backend/index.ts";
+import {
+  Backend,
+  type BackendOptions,
+  isEngineDamage,
+  type RevRow,
+} from "../../../src/storage/backend/index.ts";
 import { MemoryEngine } from "../memory-engine.ts";
 
 const quiet = { debug() {}, info() {}, warn() {}, error() {}, child: () => quiet };
@@ -218,6 +223,18 @@ test("Backend.counted corrects the row count after an older version wrote", asyn
   again.counted(2, 17 + 3 + 17 + 1);
   await again.view();
   assert.equal(engine.batches, batches + 1, "nothing to mend");
+});
+
+test("Backend.counted refuses an engine that has lost or gained rows", async () => {
+  const { backend, engine } = await open();
+  backend.put(2, 0, false, bytes("abc"));
+  backend.put(3, 0, false, bytes("d"));
+  backend.commit();
+  await backend.fence();
+  const again = (await open({ engine })).backend;
+  assert.throws(() => again.counted(1, 17 + 3), isEngineDamage);
+  assert.throws(() => again.counted(3, 17 + 3 + 17 + 1 + 17), isEngineDamage);
+  assert.equal((await again.view()).meta.rows, 2, "the record stays for the next start");
 });
 
 test("Backend holds back while too much is dirty, and never evicts dirty rows", async () => {
