@@ -78,6 +78,8 @@ export class Engines {
       onMerge: exitDespite,
       onBuffers: (count) => hasBooted() && countGarbage(count),
       onReadError: (error) => hasBooted() && this.#readFailed(held.withPaths(error)),
+      onBrokenLogs: (reason) =>
+        logger.warn("dropping the storage engine's own log; the WAL has its entries", { reason }),
       onBulkError: ({ message }) =>
         logger.warn("cannot read the storage engine's tables directly; this scan is slower", {
           error: message,

@@ -16,7 +16,6 @@ const damage = [
   /truncated/i,
   /too short/i,
   /bad block/i,
-  /contains existing log file/, // CURRENT is missing, but other files exist
 ];
 
 /** Transient or fixable causes. They never count, even if RocksDB adds "may be corrupted". */

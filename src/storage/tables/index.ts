@@ -2,5 +2,7 @@
 
 export { receiveFolder } from "./copy.ts";
 export { tableName } from "./format.ts";
+export { readRecords } from "./log-file.ts";
+export { type ManifestState, readManifest } from "./manifest.ts";
 export { runsOf, TableSet } from "./table-set.ts";
 export { bottomLevel, defaultTableBytes, writeFolder } from "./write-folder.ts";

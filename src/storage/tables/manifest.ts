@@ -1,10 +1,10 @@
 /**
- * Encodes the MANIFEST of a new RocksDB folder: a log of edits, each a list of tags with their
- * values. Source: RocksDB 10.5, db/version_edit.{h,cc} and db/log_format.h.
+ * RocksDB's MANIFEST: a log of edits, each a list of tags with their values. Source: RocksDB 10.5,
+ * db/version_edit.{h,cc}.
  */
 
-import { varints } from "../../lib/bytes/varint.ts";
-import { crc32c } from "../wal/index.ts";
+import { Cursor, varints } from "../../lib/bytes/varint.ts";
+import { fragmentsOf, readRecords } from "./log-file.ts";
 
 export interface ManifestTable {
   readonly level: number;
@@ -20,10 +20,21 @@ export interface ManifestTable {
 export const manifestNumber = 1;
 export const manifestName = "MANIFEST-000001";
 
-const Tag = { comparator: 1, log: 2, nextFile: 3, lastSequence: 4, newFile: 100 } as const;
-const Fragment = { whole: 1, first: 2, middle: 3, last: 4 } as const;
-const logBlockBytes = 32 * 1024;
-const fragmentHeadBytes = 7;
+const Tag = {
+  comparator: 1,
+  log: 2,
+  nextFile: 3,
+  lastSequence: 4,
+  deletedFile: 6,
+  previousLog: 9,
+  oldestLog: 10,
+  newFile: 100,
+  newFileWithFields: 103,
+  lastColumnFamily: 203,
+} as const;
+/** A tag with this bit has a sized value that a reader may skip. */
+const skippableBit = 1 << 13;
+const endOfFields = 1;
 
 /** The tables must ascend in their numbers. */
 export function encodeManifest(tables: readonly ManifestTable[]): Buffer {
@@ -45,19 +56,78 @@ export function encodeManifest(tables: readonly ManifestTable[]): Buffer {
 
 const sized = (bytes: Uint8Array): Buffer => Buffer.concat([varints(bytes.length), bytes]);
 
-/** A log's first record, with one fragment in each block: | CRC-32C u32 | length u16 | type u8 | bytes | */
-function* fragmentsOf(record: Buffer): Generator<Buffer> {
-  const room = logBlockBytes - fragmentHeadBytes;
-  for (let at = 0; at < record.length; at += room) {
-    const part = record.subarray(at, at + room);
-    const types = at === 0 ? [Fragment.first, Fragment.whole] : [Fragment.middle, Fragment.last];
-    const head = Buffer.alloc(fragmentHeadBytes);
-    head[6] = types[at + room >= record.length ? 1 : 0]!;
-    head.writeUInt16LE(part.length, 4);
-    head.writeUInt32LE(masked(crc32c(part, crc32c(head.subarray(6), 0))), 0);
-    yield* [head, part];
-  }
+/** What the whole edits of a MANIFEST add up to. */
+export interface ManifestState {
+  readonly kind: "read";
+  readonly tables: Set<number>;
+  /** The newest write that the tables hold. */
+  lastSequence: number;
+  /** Bounds of the number of the oldest log that is not in a table. After an open, no edit has the number itself. */
+  readonly firstLog: { from: number; below: number };
 }
 
-/** RocksDB stores every CRC in this form (util/crc32c.h). */
-const masked = (crc: number): number => (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+/** "unknown" means a tag that the pinned RocksDB does not write with Quoin's options. */
+export async function readManifest(
+  path: string,
+): Promise<ManifestState | { kind: "flawed"; flaw: string } | { kind: "unknown" }> {
+  const firstLog = { from: 0, below: Number.POSITIVE_INFINITY };
+  const manifest: ManifestState = { kind: "read", tables: new Set(), lastSequence: 0, firstLog };
+  let isKnown = true;
+  const flaw = await readRecords(path, Number.POSITIVE_INFINITY, (edit) => {
+    isKnown &&= applyEdit(manifest, new Cursor(edit));
+  });
+  if (flaw !== undefined) return { kind: "flawed", flaw };
+  return isKnown ? manifest : { kind: "unknown" };
+}
+
+/** Returns false at an unknown tag. */
+function applyEdit(manifest: ManifestState, edit: Cursor): boolean {
+  const { tables, firstLog } = manifest;
+  while (edit.at < edit.bytes.length) {
+    const tag = edit.number();
+    switch (tag) {
+      case Tag.log:
+        firstLog.from = edit.number();
+        firstLog.below = Number.POSITIVE_INFINITY;
+        break;
+      case Tag.nextFile:
+        firstLog.below = Math.min(firstLog.below, edit.number());
+        break;
+      case Tag.lastSequence:
+        manifest.lastSequence = edit.number();
+        break;
+      case Tag.deletedFile:
+        edit.number(); // the level
+        tables.delete(edit.number());
+        break;
+      case Tag.newFile:
+      case Tag.newFileWithFields:
+        tables.add(takeNewFile(edit));
+        while (tag === Tag.newFileWithFields && edit.number() > endOfFields) skipSized(edit);
+        break;
+      case Tag.previousLog:
+      case Tag.oldestLog:
+      case Tag.lastColumnFamily:
+        edit.number();
+        break;
+      default:
+        if (tag !== Tag.comparator && (tag & skippableBit) === 0) return false;
+        skipSized(edit);
+    }
+  }
+  return true;
+}
+
+/** Passes the values that `encodeManifest` writes for a table, and returns the table's number. */
+function takeNewFile(edit: Cursor): number {
+  edit.number(); // the level
+  const number = edit.number();
+  edit.number(); // the size
+  skipSized(edit);
+  skipSized(edit);
+  edit.number(); // the sequences
+  edit.number();
+  return number;
+}
+
+const skipSized = (edit: Cursor): void => void edit.take(edit.number());
