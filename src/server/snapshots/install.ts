@@ -11,12 +11,14 @@ import { Backend, type BackendMeta } from "../../storage/backend/index.ts";
 import {
   Arrival,
   appliedIndexOf,
+  checkSeal,
   importArrival,
   importSnapshot,
   isLoadedDatabase,
   isOutOfSpace,
   prepareEngineDir,
   type Snapshotter,
+  seal,
   snapshotStatus,
   swapEngineDir,
 } from "../../storage/snapshot/index.ts";
@@ -104,7 +106,10 @@ export async function importReceived(
       : await tryImport(received, p, dir, history, count);
     if (lacking === undefined) return { dir, history };
     if (spare !== undefined) {
-      if (!isLoaded) await snapshotStatus(p.disk, path);
+      if (!isLoaded) {
+        await checkSeal(p.disk, path, stopping);
+        await snapshotStatus(p.disk, path);
+      }
       await spare();
       spare = undefined;
       continue;
@@ -170,6 +175,7 @@ async function tryImport(
   const lacking = await lackingSpace(received, p);
   if (lacking !== undefined) return lacking;
   const path = await pathOf(received);
+  await checkSeal(p.disk, path, p.stopping);
   const snapshot =
     received.snapshot ??
     (await received.snapshotter.loadNewest(({ metadata }) => metadata.index === received.at));
@@ -222,6 +228,7 @@ export async function storeReceived(
       if (snapshot?.data.length && (await appliedIndexOf(arrival)) > at) {
         throw new Error(`the database is newer than the snapshot at ${at}`);
       }
+      await seal(file);
       return "file";
     }
     history = new History();

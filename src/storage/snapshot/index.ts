@@ -29,6 +29,7 @@ export { restoreSnapshot } from "./restore.ts";
 export { RestoredIndex, saveHistory } from "./restored-index.ts";
 export { readRestoredLogDir, restoredPath, writeRestoredNote } from "./restored-note.ts";
 export { SnapshotRevisions } from "./revisions.ts";
+export { checkSeal, seal } from "./seal.ts";
 export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
 export { importChecked } from "./source.ts";
 export { isOutOfSpace } from "./space.ts";

@@ -1,20 +1,18 @@
 // Reads the snapshot of a restore once, from a file or a stream, and checks it meanwhile.
 
-import { createHash } from "node:crypto";
 import { awaitedLater, type File } from "../../ports/index.ts";
 import type { BackendMeta } from "../backend/index.ts";
 import { Arrival } from "./arrival.ts";
 import { BoltReader, readSha256 } from "./bolt/reader.ts";
 import { type ImportChanges, type ImportTarget, importArrival, importSnapshot } from "./import.ts";
 import { withUnpacked } from "./packed.ts";
+import { sha256Of } from "./seal.ts";
 import { SnapshotError, type SnapshotRestoreOptions } from "./types.ts";
 
 type Source = Pick<
   SnapshotRestoreOptions,
   "disk" | "path" | "stream" | "skipHashCheck" | "signal" | "progress"
 >;
-
-const hashChunkBytes = 1024 * 1024;
 
 /** A wrong hash is reported in place of the damage that it causes. `scratchDir` must exist. */
 export function importChecked(
@@ -99,13 +97,7 @@ async function checkHash(
   sha256: Uint8Array,
   signal: AbortSignal,
 ): Promise<void> {
-  const hash = createHash("sha256");
-  const spare = Buffer.allocUnsafeSlow(hashChunkBytes);
-  for (let at = 0; at < bytes; at += hashChunkBytes) {
-    signal.throwIfAborted();
-    hash.update(await file.read(at, Math.min(hashChunkBytes, bytes - at), spare));
-  }
-  const found = hash.digest("hex");
+  const found = (await sha256Of(file, bytes, signal)).toString("hex");
   const expected = Buffer.from(sha256).toString("hex");
   if (found === expected) return;
   throw new SnapshotError(
