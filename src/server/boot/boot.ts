@@ -25,7 +25,14 @@ import { defaultLogBytes } from "../raft/raft-node.ts";
 import { isLarge } from "../snapshots/index-checkpoints.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
 import { type LoadedIndex, loadIndex } from "../snapshots/load-index.ts";
-import { asBootError, refuseForeign, refuseOtherMember, warnOfOtherMember } from "./damage.ts";
+import {
+  asBootError,
+  refuseForeign,
+  refuseGap,
+  refuseMismatch,
+  refuseOtherMember,
+  warnOfOtherMember,
+} from "./damage.ts";
 import { recordFirstState } from "./first-state.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { formCluster, joinWithRetries, walOptions, withNamedCluster } from "./form-cluster.ts";
@@ -100,10 +107,16 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     walDir,
     (valid) => chooseMarker(valid, reached, snapshotter, snapDir),
     reached,
+    (log, commitAfterGap) => {
+      if (log.snapshot.index > reached) return;
+      refuseMismatch(log, engine.backend.meta, o.dataDir);
+      refuseGap(log, commitAfterGap, engine.backend.meta, walDir);
+    },
   );
   if (found.snapshot.index > engine.backend.meta.appliedIndex) {
     const at = found.snapshot.index;
     engine = await finishInstall(o, p, engine, { snapshotter, snapDir, at });
+    refuseMismatch(found, engine.backend.meta, o.dataDir);
   }
   const { backend } = engine;
   const { nodeId, clusterId } = found.metadata;
@@ -129,7 +142,6 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     );
   }
   refuseOtherMember(o, state, nodeId);
-  refuseMismatch(found, backend, o.dataDir);
   await recordFirstState(found, state, p);
   if (isRestored) {
     warnOfOtherMember(o, p, state, nodeId);
@@ -254,20 +266,6 @@ async function finishInstall(
   const how = { stopping: p.stopping, makeSpace, withHistory: false };
   const { dir } = await importReceived(received, p, how);
   return { backend: await openReceived(received, o, p, dir, old.backend.meta), dir };
-}
-
-/** Throws if the engine's applied index is outside the log (src/server/boot/DESIGN.md#boot). */
-function refuseMismatch(contents: WalContents, backend: Backend, dataDir: string): void {
-  const { appliedIndex } = backend.meta;
-  const { snapshot, entries } = contents;
-  const last = entries.at(-1)?.index ?? snapshot.index;
-  if (appliedIndex >= snapshot.index && appliedIndex <= last) return;
-  throw new BootError(
-    "mismatch",
-    `${dataDir}: the engine has applied index ${appliedIndex}, the log holds ` +
-      `${snapshot.index + 1} to ${last}: they are from different members, or one lost data. ` +
-      replaceMemberAdvice,
-  );
 }
 
 /** Builds Raft's initial state from a log and an engine that match. */

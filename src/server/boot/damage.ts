@@ -2,12 +2,13 @@
  * Classifies problems with a data directory, each with its own exit code. The operator may replace
  * a member that lost its data, but not one that only has a wrong flag.
  */
+import { EntryType } from "../../core/raft/index.ts";
 import { hexId, type MemberId } from "../../core/types.ts";
 import { replaceMemberAdvice } from "../../lib/advice.ts";
 import { messageOf } from "../../lib/caught.ts";
-import { isEngineDamage } from "../../storage/backend/index.ts";
+import { type BackendMeta, isEngineDamage } from "../../storage/backend/index.ts";
 import { SnapshotError } from "../../storage/snapshot/index.ts";
-import { readMetadata, WalError } from "../../storage/wal/index.ts";
+import { readMetadata, type WalContents, WalError } from "../../storage/wal/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { BootError } from "../errors.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
@@ -21,7 +22,7 @@ export function asBootError(error: unknown, dataDir: string): unknown {
     return new BootError("foreign", error.message, error);
   }
   if (error instanceof SnapshotError && (error.code === "corrupt" || error.code === "hash")) {
-    return new BootError("corrupt", error.message, error);
+    return new BootError("corrupt", `${error.message}. ${replaceMemberAdvice}`, error);
   }
   if (isEngineDamage(error)) {
     const message = messageOf(error);
@@ -36,6 +37,55 @@ export function asBootError(error: unknown, dataDir: string): unknown {
 /** Whether the error or one of its causes suggests that the engine's files are damaged. */
 export const suggestsEngineDamage = (error: unknown): boolean =>
   error instanceof Error && (isEngineDamage(error) || suggestsEngineDamage(error.cause));
+
+const lastIndexOf = ({ snapshot, entries }: WalContents): number =>
+  entries.at(-1)?.index ?? snapshot.index;
+
+/** Throws if the engine's applied entry is not in the log (src/server/boot/DESIGN.md#boot). */
+export function refuseMismatch(log: WalContents, meta: BackendMeta, dataDir: string): void {
+  const { appliedIndex, appliedTerm } = meta;
+  const refuse = (problem: string): never => {
+    throw new BootError(
+      "mismatch",
+      `${dataDir}: ${problem}: they are from different members, or one lost data. ${replaceMemberAdvice}`,
+    );
+  };
+  const last = lastIndexOf(log);
+  if (appliedIndex < log.snapshot.index || appliedIndex > last) {
+    refuse(
+      `the engine has applied index ${appliedIndex}, the log holds ${log.snapshot.index + 1} to ${last}`,
+    );
+  }
+  const logged = log.entries[appliedIndex - log.base.index - 1];
+  if (logged !== undefined && logged.term !== appliedTerm) {
+    refuse(
+      `the engine has applied entry ${appliedIndex} of term ${appliedTerm}, the log has one of term ${logged.term}`,
+    );
+  }
+}
+
+/**
+ * Throws if a gap in the log has swallowed entries that were durable. The only voter commits nothing
+ * before its own sync. Any other member may save an entry and its commit in one write, which a crash can tear.
+ */
+export function refuseGap(
+  log: WalContents,
+  commitAfterGap: number,
+  { appliedIndex, confState }: BackendMeta,
+  walDir: string,
+): void {
+  const last = lastIndexOf(log);
+  // Entries that were left out to save memory may have added voters.
+  if (commitAfterGap <= last || log.base.index > appliedIndex) return;
+  const changes = log.entries.filter((e) => e.index > appliedIndex && e.type !== EntryType.Normal);
+  const votersMax = (confState?.voters.length ?? 0) + changes.length;
+  if (votersMax > 1) return;
+  throw new BootError(
+    "corrupt",
+    `the log in ${walDir} has a gap after entry ${last}, but entry ${commitAfterGap} was committed. ` +
+      `The disk has lost or changed data. ${replaceMemberAdvice}`,
+  );
+}
 
 /**
  * With --quoin-cluster-id, rejects the log of another cluster before anything is changed. Without

@@ -3,7 +3,6 @@
  * src/storage/snapshot/DESIGN.md#the-engine-folder.
  */
 import type { Index } from "../../core/types.ts";
-import { replaceMemberAdvice } from "../../lib/advice.ts";
 import type { Disk } from "../../ports/index.ts";
 import { droppedSuffix, isReceivedName, receivedName } from "./snap-files.ts";
 import { SnapshotError } from "./types.ts";
@@ -82,7 +81,7 @@ async function currentEngine(disk: Disk, snapDir: string): Promise<string> {
   if (current !== firstName && !names.includes(current)) {
     throw new SnapshotError(
       "corrupt",
-      `${snapDir}/${currentName} names ${current}, which is missing. ${replaceMemberAdvice}`,
+      `${snapDir}/${currentName} names ${current}, which is missing`,
     );
   }
   return current;

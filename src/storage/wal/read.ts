@@ -131,7 +131,7 @@ class Log {
           this.positions.note(this.lastIndex, at.segment, at.offset, at.crc);
           return;
         case RecordType.hardState:
-          this.#hardState = raftpb.decodeHardState(data);
+          this.#takeHardState(raftpb.decodeHardState(data), bad);
           return;
         case RecordType.snapshot:
           this.#takeMarker(walpb.decodeSnapshot(data));
@@ -189,8 +189,18 @@ class Log {
     this.#metadata = metadata;
   }
 
+  /** No checksum covers a record's type. An entry that is read as a hard state has its type for a term. */
+  #takeHardState(state: HardState, bad: (what: string) => WalError): void {
+    if (state.term < this.#hardState.term) {
+      throw bad(`the term falls from ${this.#hardState.term} to ${state.term}`);
+    }
+    this.#hardState = state;
+  }
+
   /** A later record replaces the entry at its index and all entries after it. */
   #takeEntry(entry: Entry, bad: (what: string) => WalError): void {
+    // A hard state that is read as an entry has its vote for a term. Any other vote is too large to decode.
+    if (entry.term === 0) throw bad(`entry ${entry.index} has no term`);
     const place = entry.index - 1 - this.#base;
     if (place < 0) {
       this.#restartAbove(entry.index - 1, []);

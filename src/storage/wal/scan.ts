@@ -14,6 +14,8 @@ export interface LogEnd {
   readonly crc: number;
   /** Describes the torn write, if the log ends with one. */
   readonly torn: string | undefined;
+  /** Bytes other than zeros follow the torn write. They may be whole records. */
+  readonly hasRemnant: boolean;
 }
 
 /** Where the current record begins, and the checksum of the log before it. */
@@ -36,12 +38,15 @@ type OnRecord = (
 
 const chunkBytes = 1024 * 1024;
 const sectorBytes = 512;
+/** How far the scan looks for a remnant. */
+const gapBytesMax = 64 * 1024;
 const advice = `The disk has lost or changed data. ${replaceMemberAdvice}`;
 
 /**
  * Reads all segments in order and checks the crc chain. A bad record counts as torn only in the
- * last segment, and only if one of its sectors is all zeros or its frame ends beyond the file
- * (etcd: decoder.go isTornEntry, repair.go). Anything else rejects with WalError.
+ * last segment, and only if its head agrees with its length, and one of its sectors is all zeros or
+ * its frame ends beyond the file (etcd: decoder.go isTornEntry, repair.go). Anything else rejects
+ * with WalError.
  */
 export async function scanLog(
   disk: Disk,
@@ -49,7 +54,7 @@ export async function scanLog(
   segments: readonly SegmentName[],
   onRecord: OnRecord,
 ): Promise<LogEnd> {
-  let end: LogEnd = { offset: 0, crc: 0, torn: undefined };
+  let end: LogEnd = { offset: 0, crc: 0, torn: undefined, hasRemnant: false };
   for (let i = 0; i < segments.length; i++) {
     const segment = segments[i] as SegmentName;
     const file = await disk.open(`${dir}/${segment.name}`, { readOnly: true });
@@ -103,28 +108,40 @@ class SegmentScan implements ScanPlace {
         if (isLast) return this.#end("the file ends within a frame header");
         throw bad("the file ends within a frame header");
       }
-      if (!this.#holds(frameHeaderBytes)) await this.#load(frameHeaderBytes);
+      // A record and the rest of its sector come from one read, because a running member may be appending.
+      if (!this.#holds(sectorBytes)) await this.#load(sectorBytes);
       const header = decodeFrameHeader(this.#chunk, this.#offset - this.#chunkAt);
-      if (header.size === 0) return this.#end(undefined);
+      if (header.size === 0) return isLast ? await this.#endAtZero(bad) : this.#end(undefined);
       const frame = frameHeaderBytes + header.size + header.pad;
       if (frame > left) {
         await this.#load(Math.min(left, chunkBytes));
         const there = this.#bytes(Math.min(left, chunkBytes));
-        if (isLast && mayReach(there, this.#offset, header.size)) {
+        if (isLast && hasTrueLength(there, this.#offset, header.size)) {
           return this.#end(`a record of ${header.size} bytes runs past the end of the file`);
         }
         throw bad(`a record claims ${header.size} bytes where ${left} are left`);
       }
-      if (!this.#holds(frame)) await this.#load(frame);
-      const bytes = this.#bytes(frame);
-      const problem = this.#record(bytes, header.size, onRecord, bad);
+      if (!this.#holds(frame + sectorBytes)) await this.#load(frame + sectorBytes);
+      const problem = this.#record(this.#bytes(frame), header.size, onRecord, bad);
       if (problem !== undefined) {
-        const unpadded = bytes.subarray(0, frameHeaderBytes + header.size);
-        if (isLast && hasZeroSector(unpadded, this.#offset)) return this.#end(problem);
+        const there = this.#bytes(frame + sectorBytes);
+        const isTorn =
+          isLast &&
+          hasTrueLength(there, this.#offset, header.size) &&
+          hasZeroSector(there, this.#offset, frameHeaderBytes + header.size);
+        if (isTorn) return this.#end(problem, await this.#hasRemnant(frame));
         throw bad(problem);
       }
       this.#offset += frame;
     }
+  }
+
+  /** A sector is written whole, so nothing follows the log's end within its sector. */
+  async #endAtZero(bad: (what: string) => WalError): Promise<LogEnd> {
+    const there = this.#bytes(sectorBytes);
+    if (!isZero(there, 0, sectorEnd(there, this.#offset, 0))) throw bad("a record has no length");
+    const hasRemnant = await this.#hasRemnant(0);
+    return this.#end(hasRemnant ? "other bytes follow a sector of zeros" : undefined, hasRemnant);
   }
 
   /** Verifies one record and passes it to `onRecord`. Returns the problem, if any. */
@@ -156,13 +173,21 @@ class SegmentScan implements ScanPlace {
     return undefined;
   }
 
-  #end(torn: string | undefined): LogEnd {
-    return { offset: this.#offset, crc: this.#crc, torn };
+  #end(torn: string | undefined, hasRemnant = false): LogEnd {
+    return { offset: this.#offset, crc: this.#crc, torn, hasRemnant };
   }
 
-  /** Whether the chunk has `length` bytes at the present offset. */
+  /** Whether anything but zeros follows the next `skipped` bytes. */
+  async #hasRemnant(skipped: number): Promise<boolean> {
+    const length = skipped + gapBytesMax;
+    if (!this.#holds(length)) await this.#load(length);
+    const there = this.#bytes(length);
+    return !isZero(there, skipped, there.byteLength);
+  }
+
+  /** Whether the chunk has `length` bytes at the present offset, or all up to the end of the file. */
   #holds(length: number): boolean {
-    return this.#offset + length <= this.#chunkAt + this.#chunk.byteLength;
+    return Math.min(this.#size, this.#offset + length) <= this.#chunkAt + this.#chunk.byteLength;
   }
 
   async #load(length: number): Promise<void> {
@@ -178,12 +203,12 @@ class SegmentScan implements ScanPlace {
 }
 
 /**
- * Whether a frame that extends past the end of the file can be a torn write. A length field lies
+ * Whether a bad frame's length can be the one that was written. A length field lies
  * within one sector and is never torn, so the surviving part of the record's head must agree with
  * it. The file may end within the head, or the head's second sector may be lost. A disagreement
  * means a corrupt length, and truncating there would lose valid records.
  */
-function mayReach(there: Uint8Array, offset: number, size: number): boolean {
+function hasTrueLength(there: Uint8Array, offset: number, size: number): boolean {
   const head = there.subarray(frameHeaderBytes, frameHeaderBytes + recordHeadMax);
   if (isZero(head, 0, head.byteLength)) return true;
   const inSector = sectorBytes - ((offset + frameHeaderBytes) % sectorBytes);
@@ -215,16 +240,17 @@ function agrees(head: Uint8Array, size: number): boolean {
   return length === undefined || p + length === size;
 }
 
-/** Whether a sector's part of the frame (without its header) is all zeros. */
-function hasZeroSector(frame: Uint8Array, offset: number): boolean {
-  let from = frameHeaderBytes;
-  while (from < frame.byteLength) {
-    const to = Math.min(frame.byteLength, from + sectorBytes - ((offset + from) % sectorBytes));
-    if (isZero(frame, from, to)) return true;
-    from = to;
+/** Whether the frame of `length` bytes has zeros from its header or a sector's beginning to that sector's end. */
+function hasZeroSector(there: Uint8Array, offset: number, length: number): boolean {
+  for (let from = frameHeaderBytes; from < length; from = sectorEnd(there, offset, from)) {
+    if (isZero(there, from, sectorEnd(there, offset, from))) return true;
   }
   return false;
 }
+
+/** Where the sector of byte `at` ends. `there` begins at `offset` in its file. */
+const sectorEnd = (there: Uint8Array, offset: number, at: number): number =>
+  Math.min(there.byteLength, at + sectorBytes - ((offset + at) % sectorBytes));
 
 function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   for (let i = from; i < to; i++) if (bytes[i] !== 0) return false;

@@ -11,6 +11,7 @@ import { encodeMetadata, RecordWriter } from "./format.ts";
 import { Pace } from "./pace.ts";
 import { EntryPositions } from "./positions.ts";
 import { readLog } from "./read.ts";
+import { commitAfter, keepRemnant } from "./remnant.ts";
 import { probeBytes, SegmentFiles } from "./segment-files.ts";
 import { listSegments, type SegmentName, segmentName } from "./segments.ts";
 import { Terms } from "./terms.ts";
@@ -155,18 +156,23 @@ export class Wal {
 
   /**
    * Reads the log, truncates a torn tail, and opens the log for appending. If the log is damaged,
-   * rejects with WalError and changes no file. See `readLog` for `choose` and `reached`.
+   * rejects with WalError and changes no file. See `readLog` for `choose` and `reached`. `check` may
+   * throw before any file is changed. It gets the result of `commitAfter` if a gap ends the log, else 0.
    */
   static async open(
     options: WalOptions,
     dir: string,
     choose: ChooseSnapshot,
     reached: Index = 0 as Index,
+    check?: (contents: WalContents, commitAfterGap: number) => void,
   ): Promise<{ wal: Wal; contents: WalContents }> {
     const { disk, logger, appliedBytes, committedBytes } = options;
     const log = await readLog(disk, dir, choose, reached, { appliedBytes, committedBytes });
     const last = log.segments[log.segments.length - 1] as SegmentName;
     const path = `${dir}/${last.name}`;
+    const gap = log.end.hasRemnant ? { path, offset: log.end.offset } : undefined;
+    check?.(log.contents, gap ? await commitAfter(disk, gap, log.contents.metadata.nodeId) : 0);
+    if (gap !== undefined) await keepRemnant(options, dir, gap);
     if (log.end.torn !== undefined) {
       logger.warn("cutting off a torn write at the end of the WAL", {
         path,

@@ -69,6 +69,7 @@ async function appendTail(wal: Wal, from: number, start: HardState, own: bigint,
   const tail: Step[] = [];
   let at = start.term as number;
   let commit = from;
+  let votedIn = at;
   for (let batch = 0; batch < 1 + below(6); batch++) {
     at += below(2);
     const replaced = below(3) === 0 ? below(tail.length + 1) : 0;
@@ -83,7 +84,9 @@ async function appendTail(wal: Wal, from: number, start: HardState, own: bigint,
     for (const step of added) step.entry.term = term(at);
     tail.push(...added);
     commit += below(2) === 0 ? 0 : below(from + tail.length - commit + 1);
-    const hardState = { term: term(at + below(2)), vote: memberId(own), commit: index(commit) };
+    // A member's term never falls.
+    votedIn = Math.max(votedIn, at + below(2));
+    const hardState = { term: term(votedIn), vote: memberId(own), commit: index(commit) };
     await wal.save(
       hardState,
       added.map((step) => step.entry),
