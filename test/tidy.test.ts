@@ -9,6 +9,7 @@ import { trustMutants } from "./compat/tls/drawn/mutants.ts";
 import { backupMutants } from "./sim/backups/mutants.ts";
 import { serverMutants } from "./sim/l2/mutants.ts";
 import { coreMutants } from "./sim/mutants.ts";
+import { damageMutants } from "./storage/damage/mutants.ts";
 
 const root = join(import.meta.dirname, "..");
 
@@ -435,14 +436,18 @@ test("every imported file exists", () => {
 // so this check tells the author of the change at once.
 test("the mutants find the text that they change", () => {
   const inCore = coreMutants.map((m) => ({ ...m, file: `core/raft/${m.file}` }));
-  const lost = [...serverMutants, ...inCore, ...backupMutants, ...trustMutants].flatMap(
-    ({ name, file, find }) => {
-      const path = join(root, "src", file);
-      const times = existsSync(path) ? readFileSync(path, "utf8").split(find).length - 1 : 0;
-      if (times === 1) return [];
-      return `src/${file}: the text of mutant ${name} is there ${times} times, and must be there once. Find the mutant under test/, and fit its \`find\` and \`put\` to the new code, so that it makes the same bug`;
-    },
-  );
+  const lost = [
+    ...serverMutants,
+    ...inCore,
+    ...backupMutants,
+    ...trustMutants,
+    ...damageMutants,
+  ].flatMap(({ name, file, find }) => {
+    const path = join(root, "src", file);
+    const times = existsSync(path) ? readFileSync(path, "utf8").split(find).length - 1 : 0;
+    if (times === 1) return [];
+    return `src/${file}: the text of mutant ${name} is there ${times} times, and must be there once. Find the mutant under test/, and fit its \`find\` and \`put\` to the new code, so that it makes the same bug`;
+  });
   none(lost);
 });
 

@@ -34,6 +34,11 @@ const searches: Readonly<Record<string, Search>> = {
     "--level=backups",
     "--family=switchovers",
   ),
+  damage: {
+    share: 1,
+    args: (seconds) => ["test/storage/damage/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/storage/damage/seeds.sweep.test.ts",
+  },
   walk: {
     share: 1,
     args: (seconds) => ["test/process/walk/cli.ts", `--seconds=${seconds}`],
