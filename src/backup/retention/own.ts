@@ -7,7 +7,7 @@
  * restored as an exercise. More terms: src/backup/graph/DESIGN.md#terms
  */
 
-import type { ArchivedHistory } from "../archive/index.ts";
+import { type ArchivedHistory, recordedEnd } from "../archive/index.ts";
 import type { StoredBackup } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
@@ -120,14 +120,18 @@ function replacedMsOf(graph: Graph, line: Line, lines: readonly Line[]): number 
 }
 
 /**
- * The present without a clock's jump, as these lines show it by the backups of the run's schedule
- * and the ends of their logs. The start of a history and a backup by hand do not count. They never
- * expire, so the step after them would grow for ever, and would always pass for a jump.
+ * The present without a clock's jump, as these lines show it by the backups of the run's schedule,
+ * and by the ends of their logs. A backup by hand does not count, and neither does a log that has
+ * not grown between those backups. They may never expire, so the step after them would always pass
+ * for a jump.
  */
 function presentMsOf(lines: readonly Line[], run: Run, nowMs: number, spanMs: number): number {
   const backups = lines.flatMap((it) => it.backups).filter((it) => isOwnedBy(run.schedule, it));
   const dated = backups.length > 0 ? backups : lines.map(({ newest }) => newest);
-  const logs = lines.flatMap((it) => it.histories);
+  const hasEnded = ({ id }: ArchivedHistory): boolean =>
+    backups.length > 1 &&
+    new Set(backups.map((it) => recordedEnd(it.origin, id)?.endMs)).size === 1;
+  const logs = lines.flatMap((it) => it.histories).filter((it) => !hasEnded(it));
   return nowWithoutJumpMs([...dated.map(beginMsOf), ...logs.map(endMsOf)], nowMs, spanMs);
 }
 

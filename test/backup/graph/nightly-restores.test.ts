@@ -139,8 +139,11 @@ test("a log shows the jump of a save's clock after the backups before it have ex
   await staging.save(0);
   await staging.restore(1);
   const archiving = { ...staging.writer, schedule: "shop/log" };
-  await staging.bucket.archive(archiving, daySeconds, daySeconds + 10);
-  for (const day of [31, 31.1, 31.2, 31.3]) await staging.save(day);
+  const archiver = await staging.bucket.archive(archiving, daySeconds, daySeconds + 10);
+  for (const step of range(1, 4)) {
+    await archiver.write(daySeconds + 10 + step);
+    await staging.save(31 + step / 10);
+  }
   assert.equal((await staging.storedDays())[0], 0);
 });
 
