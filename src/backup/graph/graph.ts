@@ -87,6 +87,10 @@ export function withReplaced(graph: Graph, lines: readonly Line[]): Line[] {
   return [...found];
 }
 
+/** The lines that have taken the place of `line`, and since whose start it has stored nothing. */
+export const replacementsOf = (graph: Graph, line: Line): Line[] =>
+  targetsOf(graph, line, "replaced").filter((it) => !hasStoredSince(line, it));
+
 /** The other lines with the data ID of `line`. */
 export const forksOf = (graph: Graph, line: Line): Line[] => [
   ...sourcesOf(graph, line, "forked"),

@@ -16,12 +16,11 @@ import {
   forksOf,
   type Graph,
   hasOnlyLog,
-  hasStoredSince,
   type Line,
   lastMsOf,
   overlap,
+  replacementsOf,
   type StoredState,
-  targetsOf,
   withReplaced,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
@@ -113,9 +112,7 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
  * because a cluster that is restored every night would then keep a backup of each night for ever.
  */
 function replacedMsOf(graph: Graph, line: Line, lines: readonly Line[]): number {
-  const successors = targetsOf(graph, line, "replaced").filter(
-    (it) => lines.includes(it) && !hasStoredSince(line, it),
-  );
+  const successors = replacementsOf(graph, line).filter((it) => lines.includes(it));
   return Math.min(...successors.map(({ since }) => since));
 }
 

@@ -59,6 +59,13 @@ for (const [kind, at] of Object.entries(pointsAt)) {
     assert.match((await lookUp(bucket, at(25))).warning ?? "", new RegExp(`--key=${key} `));
   });
 
+  test(`a ${kind} warns of a restored copy, which may have run long before its first backup`, async () => {
+    const bucket = new TestBucket();
+    await bucket.archive(original, 10, 20);
+    const { key } = await bucket.save(restored("b", 30, ["a"]), 30);
+    assert.match((await lookUp(bucket, at(15))).warning ?? "", new RegExp(`--key=${key} `));
+  });
+
   test(`a ${kind} before, between or after restores in place has no warning`, async () => {
     const bucket = new TestBucket();
     await bucket.archive(original, 10, 20);
