@@ -128,7 +128,9 @@ function presentMsOf(lines: readonly Line[], run: Run, nowMs: number, spanMs: nu
   const hasEnded = ({ id }: ArchivedHistory): boolean =>
     backups.length > 1 &&
     new Set(backups.map((it) => recordedEnd(it.origin, id)?.endMs)).size === 1;
-  const logs = lines.flatMap((it) => it.histories).filter((it) => !hasEnded(it));
+  const logs = lines
+    .flatMap((it) => it.histories)
+    .filter((it) => it.segments.length > 0 && !hasEnded(it));
   return nowWithoutJumpMs([...dated.map(beginMsOf), ...logs.map(endMsOf)], nowMs, spanMs);
 }
 

@@ -7,7 +7,7 @@ import { newRecord } from "../../../src/backup/identity/record.ts";
 import type { RetentionRules } from "../../../src/backup/options.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import type { Manifest } from "../../../src/backup/types.ts";
-import { dayMs, startMs } from "../archive/made-log.ts";
+import { dayMs, MadeArchiver, startMs } from "../archive/made-log.ts";
 import { lineage, madeManifest, prefix, schedule } from "../made-manifest.ts";
 import { msOf, original, restored, TestBucket, type Writer } from "./bucket.ts";
 
@@ -145,6 +145,19 @@ test("a log shows the jump of a save's clock after the backups before it have ex
     await staging.save(31 + step / 10);
   }
   assert.equal((await staging.storedDays())[0], 0);
+});
+
+test("a history without a segment does not pass for a clock's jump", async () => {
+  const staging = new Staging({ keepLast: 1 });
+  await staging.refresh(range(0, 9));
+  await staging.restore(10);
+  await MadeArchiver.begin(
+    staging.bucket.placeOf(),
+    { origin: { sequence: msOf(10 * daySeconds), ...staging.writer.origin } },
+    10 * daySeconds,
+  );
+  await staging.save(10);
+  assert.deepEqual(await staging.storedDays(), range(3, 10));
 });
 
 test("the week of a replaced cluster that has saved again begins with the next restore", async () => {
