@@ -195,6 +195,25 @@ export function hasReturned(scene: Scene, { name, target, startMs, report }: Att
   });
 }
 
+/**
+ * Whether the refusal names a line that two lives share, because the later one has no ID and was restored with the
+ * cluster ID of the earlier. That line seems to have run beside all lives between them.
+ */
+export function hasReusedLine(scene: Scene, { name, report }: Attempt): boolean {
+  const lives = scene.livesOf(name);
+  const shareLine = (a: Life, b: Life): boolean =>
+    recordedLines(scene, a).some((it) => recordedLines(scene, b).includes(it));
+  return lives.some((later, at) =>
+    lives
+      .slice(0, haveIds(scene, [later]) ? 0 : Math.max(0, at - 1))
+      .some(
+        (earlier) =>
+          shareLine(earlier, later) &&
+          [earlier, later].some((it) => isNamed(scene, it, report.message)),
+      ),
+  );
+}
+
 /** An earlier life that has clearly kept writing beside `later`, while the window still has both. */
 export function surelyDiverged(scene: Scene, later: Life, atMs: number): Life | undefined {
   const { claims, clocks, ledger, swarm } = scene;

@@ -9,6 +9,7 @@ import type { StoredBackup, StoredSegment } from "./ledger.ts";
 import {
   hasResumed,
   hasReturned,
+  hasReusedLine,
   hasUnrelated,
   haveIds,
   mayBeMisdated,
@@ -160,6 +161,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
     if (lives.slice(Math.max(0, restorable)).some((it) => ledger.handedOver.has(it))) return true;
     return mayHaveDiverged(scene, name, startMs) || mayHaveSuccessor(scene, name, startMs);
   }
+  if (hasReusedLine(scene, attempt)) return true;
   // A rolled-back data directory can continue a line, which then also stands for the lives before it.
   const ofLines = (life: Life): Life[] =>
     life.birth === "rollback" && life.parent ? [life, ...ofLines(life.parent)] : [life];

@@ -81,13 +81,11 @@ async function checkHealing(stage: Stage): Promise<void> {
     if (scene.ledger.backups.some((it) => it.harmedMs && message.includes(`${it.key} is `)))
       site.save();
     // A damaged manifest keeps its size and time, so the archiver sees it only at its hourly reading.
-    const hasNoBase =
-      attempt?.report.reason === "NoVerifiedBackup" || /no usable base/.test(message);
+    const hasNoBase = message.includes("no usable base");
     const decayed = scene.ledger.backups.findLast(
-      (it) => it.harmedMs && (it.life === site.life || message.includes(it.key)),
+      (it) => it.harmedMs && (message.includes(it.key) || (hasNoBase && it.life === site.life)),
     );
-    if (decayed?.harmedMs && hasNoBase)
-      await world.sleep(Math.max(0, decayed.harmedMs + hourMs - world.nowMs));
+    if (decayed?.harmedMs) await world.sleep(Math.max(0, decayed.harmedMs + hourMs - world.nowMs));
     // The next round of upkeep finds what an archiver with another key has left.
     const isEarly = tries === 0 && attempt?.report.reason === "KeyMissing";
     if (!isEarly && !scene.ledger.isHarmed(name))
