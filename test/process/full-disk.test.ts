@@ -70,8 +70,9 @@ async function memberWithReserve(
   stack: AsyncDisposableStack,
   type?: FileSystem,
   sizeBytes = 512 * mib,
+  own: readonly string[] = [],
 ): Promise<Member> {
-  const [member] = (await membersOnDisks(stack, 1, sizeBytes, [], type)) as [Member];
+  const [member] = (await membersOnDisks(stack, 1, sizeBytes, own, type)) as [Member];
   member.start();
   await member.ready();
   await until("the reserve", async () => (await reservedBytes(member)) > 12 * mib);
@@ -132,7 +133,8 @@ test("on an ext4 that root has filled, a member takes more than etcd's segment, 
   skip,
 }, async () => {
   await using stack = new AsyncDisposableStack();
-  const member = await memberWithReserve(stack, "ext4", 9000 * mib);
+  // The cut makes a flush wait for space, beside the writes.
+  const member = await memberWithReserve(stack, "ext4", 9000 * mib, ["--snapshot-count=25"]);
   using client = member.client();
   const makeRoom = fillDisk(member, 0, 0);
   const puts = 66;
@@ -142,11 +144,12 @@ test("on an ext4 that root has filled, a member takes more than etcd's segment, 
   await client.kv.put(`key/${puts}`, "");
   assert.equal((await client.kv.get(`key/${puts - 1}`)).kvs[0]?.value.length, mib);
 
-  makeRoom();
-  const { hash } = await client.maintenance.hashKv(member.endpoint);
   const walDir = join(member.dataDir, "member", "wal");
   const first = fs.statSync(join(walDir, "0000000000000000-0000000000000000.wal"));
   assert.ok(first.blocks * 512 < first.size + mib, "an ended segment keeps no spare space");
+
+  makeRoom();
+  const { hash } = await client.maintenance.hashKv(member.endpoint);
   await member.stop("SIGKILL");
   member.start();
   await member.ready();

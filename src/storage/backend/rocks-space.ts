@@ -19,10 +19,9 @@ export const spareMemtables = 4;
 const mergePollMs = 10;
 const flushPollMs = 1;
 /** RocksDB checks every 5 s whether it has space to resume, and then flushes. */
-const resumeMs = 15_000;
-const resumePollMs = 100;
-/** Each attempt copies its batch, and the wait for space may take hours. */
-const waitPollMs = 1000;
+const resumeMs = 20_000;
+/** A flush that fails keeps a job of RocksDB busy for a second, and RocksDB resumes only while it has no job. */
+const retryMs = 3000;
 /** What a memtable needs for an entry besides its value, with a short key. */
 const entryBytes = 64;
 /** RocksDB takes a memtable for full a little below its size. */
@@ -100,6 +99,8 @@ export class FullDiskRetry {
   #untilMs = 0;
   /** When the disk was last seen without the room that RocksDB needs to resume. */
   #fullAtMs = Number.NEGATIVE_INFINITY;
+  /** All calls are repeated at the same moment, so that RocksDB is left alone in between. */
+  #pause: Promise<void> | undefined;
 
   constructor(
     dir: string,
@@ -120,15 +121,21 @@ export class FullDiskRetry {
       } catch (error) {
         if (!isDiskFull(error) || error instanceof MergeStuck) throw error;
         await this.release();
-        if (await this.#lacksRoom()) this.#fullAtMs = performance.now();
-        const nowMs = performance.now();
-        if (nowMs < this.#untilMs) await pause(resumePollMs);
-        // After some failures RocksDB never resumes. So the wait ends once there has been room for a while.
-        else if (nowMs < this.#fullAtMs + resumeMs && this.#waitsForSpace?.())
-          await pause(waitPollMs);
-        else throw error;
+        if (!(await this.#mayResume())) throw error;
+        this.#pause ??= pause(retryMs).finally(() => {
+          this.#pause = undefined;
+        });
+        await this.#pause;
       }
     }
+  }
+
+  async #mayResume(): Promise<boolean> {
+    if (await this.#lacksRoom()) this.#fullAtMs = performance.now();
+    const nowMs = performance.now();
+    if (nowMs < this.#untilMs) return true;
+    // After some failures RocksDB never resumes. So the wait ends once there has been room for a while.
+    return nowMs < this.#fullAtMs + resumeMs && this.#waitsForSpace?.() === true;
   }
 
   async #lacksRoom(): Promise<boolean> {
