@@ -295,6 +295,11 @@ export class Backend {
     return this.#asleep !== undefined || this.#writes.backpressure;
   }
 
+  /** True from the dirty rows' limit until `relieved` resolves, which is at half of that limit. */
+  get holdsBack(): boolean {
+    return this.#writes.holdsBack;
+  }
+
   /** The used share of the room for unwritten rows. Above 1, `backpressure` is on. */
   get dirtyShare(): number {
     return this.#writes.dirtyShare;

@@ -261,6 +261,29 @@ test("Backend holds back while too much is dirty, and never evicts dirty rows", 
   assert.ok(backend.tierBytes < 1_000_000, `${backend.tierBytes}`);
 });
 
+test("Backend holds applying back until half of its dirty rows are written", async () => {
+  const { backend, engine } = await open({ dirtyBytesMax: 10_000, batchBytes: 1 });
+  const first = Promise.withResolvers<void>();
+  engine.gate = first.promise;
+  const add = (main: number): void => {
+    backend.put(main, 0, false, Buffer.alloc(3000));
+    backend.commit();
+  };
+  add(2);
+  const written = backend.fence();
+  for (const main of [3, 4, 5]) add(main);
+  const relieved = backend.relieved();
+  await new Promise(setImmediate);
+  const rest = Promise.withResolvers<void>();
+  engine.gate = rest.promise;
+  first.resolve();
+  await written;
+  assert.deepEqual([backend.backpressure, backend.holdsBack], [false, true]);
+  rest.resolve();
+  await relieved;
+  assert.equal(backend.holdsBack, false);
+});
+
 test("Backend keeps prefetched rows long enough, however small its budget", async () => {
   const engine = new MemoryEngine();
   const first = await open({ engine });
