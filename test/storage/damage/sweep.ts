@@ -163,7 +163,9 @@ function assertNothingLost({ path: damaged, sound }: Case, before: Files, after:
     .join();
   const merged = diary.match(/"compaction_started".*/g)?.join() ?? "";
   for (const path of pathsOf(before, isTable)) {
-    if (after.get(path)?.equals(before.get(path) as Buffer)) continue;
+    // An install moves the received tables to the new engine's folder.
+    const bytes = before.get(path) as Buffer;
+    if (pathsOf(after, isTable).some((it) => after.get(it)?.equals(bytes))) continue;
     const number = Number.parseInt(basename(path), 10);
     const isMerged = new RegExp(`"files_L\\d": \\[[\\d, ]*\\b${number}\\b`).test(merged);
     assert.ok(isMerged || sound.leftovers.includes(path), `the refusal has deleted ${path}`);
