@@ -67,8 +67,9 @@ export function draw(story: Story, random: Random): Case {
   const paths = pathsOf(sound.files, (it) => kindOf(it) === kind);
   const path = random.below(2) === 0 ? (paths.at(-1) as string) : pick(random, paths);
   const bytes = sound.files.get(path) as Buffer;
+  const since = sound.writes < story.restoredAt ? 0 : story.restoredAt;
   const older = [...story.stops, ...story.crashes]
-    .filter(({ writes }) => writes < sound.writes)
+    .filter(({ writes }) => writes >= since && writes < sound.writes)
     .flatMap(({ files }) => files.get(path) ?? [])
     .filter((copy) => !copy.equals(bytes));
   const possible: Case["harm"][] = ["missing file"];

@@ -21,14 +21,16 @@ const count = Number(
 );
 /** A case takes a hundredth of this. Processor time is counted, so that a busy machine does not matter. */
 const spinningUs = 20_000_000;
+/** Ends the wait for a member that idles, and never serves. */
+const idleSeconds = 300;
 
 using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-damage-"));
 const sweep = new Sweep(folder.path);
 const counts: Record<string, Record<string, number>> = {};
-let running = { name: "", usage: process.cpuUsage() };
+let running = { name: "", usage: process.cpuUsage(), seconds: 0 };
 setInterval(() => {
   const { user, system } = process.cpuUsage(running.usage);
-  if (user + system < spinningUs) return;
+  if (user + system < spinningUs && ++running.seconds < idleSeconds) return;
   writeSync(1, `FAILED ${running.name}: the start hangs\n`);
   folder.remove();
   // An exit would wait for the thread that spins.
@@ -36,7 +38,7 @@ setInterval(() => {
 }, 1000).unref();
 
 for (let seed = first; seed < first + count && process.uptime() < Number(values.seconds); seed++) {
-  running = { name: `seed ${seed}`, usage: process.cpuUsage() };
+  running = { name: `seed ${seed}`, usage: process.cpuUsage(), seconds: 0 };
   const { story, drawn } = await sweep.draw(seed);
   const { ending, harm, path } = drawn;
   running.name = `seed ${seed} (${ending}, ${harm} ${path})`;

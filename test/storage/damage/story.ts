@@ -54,6 +54,8 @@ export interface Story {
   readonly crashes: readonly Crash[];
   /** Killed while it installed a snapshot. */
   readonly install: Moment;
+  /** The writes before the restore, or 0. Their crashes belong to another data directory. */
+  readonly restoredAt: number;
 }
 
 const lives = 3;
@@ -82,6 +84,7 @@ export async function tell(seed: number, folder: string): Promise<Story> {
     leftovers: await leftoversIn(files, join(folder, "opened")),
   });
   let meta!: BackendMeta;
+  let restoredAt = 0;
   for (let life = 1; life <= lives; life++) {
     const isRestored = life === 1 && random.below(3) === 0;
     meta = await live(dataDir, options, async (member) => {
@@ -100,8 +103,10 @@ export async function tell(seed: number, folder: string): Promise<Story> {
       await save(member, snapshot);
       return member.state.backend.meta;
     });
-    if (isRestored) await restore(snapshot, dataDir);
-    else if (life === 1) await renameEngine(dataDir, random);
+    if (isRestored) {
+      await restore(snapshot, dataDir);
+      restoredAt = states.length - 1;
+    } else if (life === 1) await renameEngine(dataDir, random);
     stops.push(await momentOf(readFiles(dataDir), states.length - 1));
   }
   const [old, newest] = stops.slice(-2) as [Moment, Moment];
@@ -109,7 +114,7 @@ export async function tell(seed: number, folder: string): Promise<Story> {
   writeFiles(dataDir, old.files);
   await beginInstall(dataDir, meta, received);
   const install = { files: readFiles(dataDir), writes: newest.writes, leftovers: old.leftovers };
-  return { options, states, stops, crashes, install };
+  return { options, states, stops, crashes, install, restoredAt };
 }
 
 /**
