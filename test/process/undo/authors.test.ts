@@ -1,7 +1,7 @@
 // `history --who` and `undo --by` where the evidence is thin. The tests are one story.
 
 import assert from "node:assert/strict";
-import { readdirSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
@@ -29,6 +29,15 @@ async function refused(line: string, reason: string, code = 1): Promise<void> {
   const revision = await site.revision();
   assert.match((await site.run(line, code)).stderr, new RegExp(reason));
   assert.deepEqual([await site.revision(), readdirSync(site.scratch)], [revision, []]);
+}
+
+async function restart(meanwhile: () => void): Promise<void> {
+  await site.member.stop();
+  meanwhile();
+  site.member.start();
+  site.client.close();
+  site.client = site.clientOf("root");
+  await until("the member", () => site.revision());
 }
 
 async function usersOf(prefix: string): Promise<string[]> {
@@ -104,25 +113,21 @@ test("what others write before and during the replay stays", async () => {
   assert.deepEqual(await site.values("d/"), { "d/1": "bob", "d/2": "bob", "d/4": "old" });
 });
 
-test("an archive that is behind, or from before a restore, blames nobody", async () => {
+test("an archive that is behind, or from before a rollback, blames nobody", async () => {
   const to = await put("bob", "e/k", "old");
-  await site.run("etcdctl snapshot save before.db --user=root:pw");
+  const { dataDir } = site.member;
+  await restart(() => cpSync(dataDir, `${dataDir}.before`, { recursive: true }));
   await put("alice", "e/k");
   await archiver.archived();
   await archiver.stop();
   await put("bob", "e/k");
   await refused(undo("e/", to), `revision ${to + 2}\\b.*archive .* ${to + 1}`);
 
-  // The same names give the same cluster ID, and without a bump the revisions come again.
-  const { dataDir, peerUrl } = site.member;
-  await site.member.stop();
-  rmSync(dataDir, { recursive: true });
-  const names = `--name=m1 --initial-cluster=m1=${peerUrl} --initial-advertise-peer-urls=${peerUrl}`;
-  await site.run(`etcdutl snapshot restore before.db --data-dir=${dataDir} ${names}`);
-  site.member.start();
-  site.client.close();
-  site.client = site.clientOf("root");
-  await until("the member", () => site.revision());
+  // A rolled-back data directory has the same IDs, and its revisions come again.
+  await restart(() => {
+    rmSync(dataDir, { recursive: true });
+    renameSync(`${dataDir}.before`, dataDir);
+  });
   assert.equal(await put("bob", "e/k"), to + 1);
   assert.deepEqual(await usersOf("e/"), ["bob", "-"]);
   await refused(undo("e/", to), "differs from this cluster");

@@ -59,6 +59,12 @@ test("the command that takes the twin's undo back is refused", async () => {
   assert.match(stderr, /--data-id is \w+, and this cluster has \w+/);
 });
 
+test("the twin's log names no author", async () => {
+  const flags = "--user=root:pw --storage=staging-log";
+  const { stderr } = await site.run(`${undo} --by=root --to=1 ${flags}`, 1);
+  assert.match(stderr, /no users are known/);
+});
+
 test("each command warns once of the other cluster that may have been alive at a time", async () => {
   for (const time of [stagingTime, productionTime]) {
     for (const command of [

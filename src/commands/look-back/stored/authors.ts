@@ -123,7 +123,7 @@ function coveringSpan(spans: readonly LoggedSpan[], question: Without): LoggedSp
   const { after, through, clusterId } = question;
   if (spans.length === 0) {
     throw refusal(
-      `the archive has no log of cluster ${clusterId} with a base, so no users are known`,
+      `the archive has no log with a base of cluster ${clusterId} since its last restore, so no users are known`,
       "Check the storage, --cluster and --history, or name the revisions by --changed-in",
     );
   }
