@@ -18,6 +18,14 @@ const setUpSeeds = ["defaults", "plain", "defaults/plain", "upgrades/plain"].map
 const weekSeeds = ["4", "11", "defaults/12", "defaults/16", "plain/39"].map((it) => `weeks/${it}`);
 
 const onceFailed = [
+  "rollbacks/7700181",
+  "rollbacks/7700173",
+  "twins/rollbacks/defaults/1799041266141",
+  "twins/rollbacks/1799041935476",
+  "defaults/1799041771739",
+  "defaults/plain/1799093612059",
+  "1799093726949",
+  "defaults/1799103469222",
   "1798791193706",
   "1798791710714",
   "plain/rollbacks/restores/wipes/5",

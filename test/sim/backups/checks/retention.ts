@@ -139,7 +139,11 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
       other.image.takenMs >= takenMs - clocks.toleranceMs,
   );
   // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
-  const times = ledger.intactBackups(backup.name, world.nowMs).map(({ image }) => image.takenMs);
+  // The last one of a replaced life stands outside the rules, so it shortens no pause.
+  const left = ledger.intactBackups(backup.name, world.nowMs);
+  const isSpared = (it: StoredBackup): boolean =>
+    it.life.endMs < world.nowMs && it === left.findLast(({ life }) => life === it.life);
+  const times = left.filter((it) => !isSpared(it)).map(({ image }) => image.takenMs);
   const sorted = [...times, takenMs].sort((a, b) => a - b);
   const pauses = sorted.map((ms, at) => ms - (sorted[at - 1] ?? ms));
   const stepMs = Math.max(swarm.maxAgeMs / 4, 60_000, ...pauses);
