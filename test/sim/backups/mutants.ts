@@ -66,7 +66,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "performance.now() - listedMs > toleranceMs",
     put: "performance.now() < listedMs",
     diesOf: /AmbiguousSource/,
-    seed: "cut-off/wipes/2418",
+    seed: "cut-off/restores/1.81",
   },
   {
     name: "successor-is-ignored",

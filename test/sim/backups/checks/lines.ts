@@ -6,7 +6,7 @@ import type { LineRecord } from "../../../../src/backup/types.ts";
 import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import type { Attempt } from "./attempt.ts";
-import { isListed, type StoredBackup } from "./ledger.ts";
+import { isListed, type StoredBackup, type StoredRecord } from "./ledger.ts";
 
 /**
  * The archive's design guarantees that an archiver holds at most two segments: one under way, and one filling.
@@ -193,6 +193,26 @@ export function hasReturned(scene: Scene, { name, target, startMs, report }: Att
         left.manifest?.ancestors?.includes(manifest?.lineage ?? "") === true);
     return backups.slice(0, at).some((it) => hadLeft(it) && [it, returned].some(isOfNamedLine));
   });
+}
+
+/**
+ * Whether the refusal names two histories of one life, of which the first has grown after the second began. Once
+ * the members have lost their holds, nothing shows a second archiver that the first one has the same log.
+ */
+export function hasSplitLog({ ledger }: Scene, { report }: Attempt): boolean {
+  const idOf = ({ key }: StoredRecord): string => basename(key, ".json");
+  const named = ledger.records.filter((it) => report.message.includes(idOf(it)));
+  return named.some((second, at) =>
+    named
+      .slice(0, at)
+      .filter((first) => first.life === second.life && !second.continues.includes(idOf(first)))
+      .some((first) =>
+        ledger.segments.some(
+          ({ history, by, storedMs }) =>
+            history === idOf(first) && by !== second.by && storedMs > second.storedMs,
+        ),
+      ),
+  );
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   hasResumed,
   hasReturned,
   hasReusedLine,
+  hasSplitLog,
   hasUnrelated,
   haveIds,
   mayBeMisdated,
@@ -142,7 +143,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
   if (target.kind === "newest" && hasUnrelated(scene, name, startMs)) return true;
-  if (hasReturned(scene, attempt)) return true;
+  if (hasReturned(scene, attempt) || hasSplitLog(scene, attempt)) return true;
   const records = ledger.records.filter((it) => it.name === name);
   // Without its record, a history has lost its descent, unless its bases have an ID. A lookup of a revision needs no order of histories.
   const lacksRecord =

@@ -74,17 +74,20 @@ export class Transitions {
     cluster.startAll();
   }
 
-  async #wipe(): Promise<void> {
+  /** A Job may list the storage while the old cluster archives, and then reach the new one before an archiver does. */
+  async #beforeReplacing(): Promise<void> {
     const { site, scene } = this.#stage;
     const { world, swarm } = scene;
-    // A Job lists the storage while the old cluster archives, and then reaches the new one before an archiver does.
-    if (swarm.faults.has("cut-off") && this.#random.chance(50)) {
-      site.save().cutOffUntilMs = world.nowMs + 10_000;
-      await world.sleep(10_000);
-      site.archivers[0]?.kill();
-      site.pausedUntilMs = world.nowMs + 40_000;
-    }
-    site.replace({ birth: "empty" });
+    if (!swarm.faults.has("cut-off") || !this.#random.chance(50)) return;
+    site.save().cutOffUntilMs = world.nowMs + 10_000;
+    await world.sleep(10_000);
+    site.archivers[0]?.kill();
+    site.pausedUntilMs = world.nowMs + 40_000;
+  }
+
+  async #wipe(): Promise<void> {
+    await this.#beforeReplacing();
+    this.#stage.site.replace({ birth: "empty" });
   }
 
   /** Sometimes a user restores a downloaded backup with etcd's tool. That keeps the ID's row, and names no histories. */
@@ -106,7 +109,9 @@ export class Transitions {
     const seed =
       this.#byEtcdutl(name) ??
       seedOf(await restores.run({ name, target: restores.drawTarget(name) }));
-    if (seed) site.replace(seed, site.cluster.id + BigInt(this.#random.below(2)));
+    if (seed === undefined) return;
+    await this.#beforeReplacing();
+    site.replace(seed, site.cluster.id + BigInt(this.#random.below(2)));
   }
 
   /** The site is lost, and its manifests are applied again: under its name, or under the one before. */
