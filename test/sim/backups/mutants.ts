@@ -39,7 +39,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "const warnings = aboutRivals(graph, resolved.history, lines);",
     put: "const warnings: string[] = [];",
     diesOf: /silently gave/,
-    seed: "strangers/cut-off/28",
+    seed: "strangers/cut-off/28.2",
   },
   {
     name: "point-takes-one-of-two",
@@ -48,7 +48,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "if (choices.length === 0) return;",
     put: "if (choices.length >= 0) return;",
     diesOf: /only warned/,
-    seed: "strangers/cut-off/28",
+    seed: "strangers/cut-off/28.2",
   },
   {
     name: "emptied-keeps-its-family",
@@ -156,7 +156,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "    start,\n",
     put: "found ? start : { ...start, revision: 2 ** 52 },",
     diesOf: /no revision is repeated/,
-    seed: "6",
+    seed: "6.4",
   },
   {
     name: "retention-prunes-every-line",
@@ -183,7 +183,7 @@ export const backupMutants: readonly BackupMutant[] = [
     find: "replacedMsOf(graph, line, lines);",
     put: "own.since;",
     diesOf: /does not leak/,
-    seed: "weeks/defaults/12",
+    seed: "weeks/defaults/12.1",
   },
   {
     name: "week-begins-at-last-backup",
