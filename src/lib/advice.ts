@@ -2,4 +2,4 @@
 export const replaceMemberAdvice =
   "Move the data dir and any --wal-dir aside, and keep them: they may be the last copy. " +
   "If the other members have a quorum, remove this member and add it again. " +
-  "Otherwise recover from another member's data, or restore a snapshot";
+  "Otherwise recover the quorum on another member, or restore a snapshot";

@@ -38,6 +38,7 @@ import { Wal } from "../../storage/wal/index.ts";
 import { identityAfter } from "../apply/identity.ts";
 import { scanMembers } from "../apply/state-machine.ts";
 import { pastWithHolds } from "../archive/holds.ts";
+import { suggestsEngineDamage } from "../boot/damage.ts";
 import {
   committedMembers,
   type DataDir,
@@ -113,7 +114,12 @@ export async function forceNew(o: ForceNewOptions, p: ForceNewPorts): Promise<Fo
   refuseUseless(survivor, o);
   await takeLock(survivor, p);
   await p.faults.hit("forceNewBeforeBuild");
-  await build(survivor, next, o, p);
+  await build(survivor, next, o, p).catch((error: unknown) => {
+    // The tables' rows are read only now.
+    if (!suggestsEngineDamage(error)) throw error;
+    const text = `the engine in ${o.dataDir} is damaged (${messageOf(error)}); choose another survivor`;
+    throw new DataDirError("damaged", text, { cause: error });
+  });
   const { disk } = p;
   await disk.rename(memberDir(o.dataDir), former);
   await disk.syncDir(o.dataDir);

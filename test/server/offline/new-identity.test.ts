@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { cp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -329,6 +330,23 @@ test("forceNew() moves the revision on, so that no client takes new writes for l
   const again = await startForced(data);
   assert.equal(again.kv.revision, revision + 1001);
   await again.stop();
+});
+
+test("forceNew() calls a table with a changed row damaged", async () => {
+  await using dir = await tempDir();
+  const data = join(dir.path, "m1");
+  const member = await startMember(memberOptions(data));
+  for (let i = 0; i < 100; i++) await put(member, `k${i}`, randomBytes(500).toString("hex"));
+  await member.stop();
+  const db = join(data, "member", "snap", "db");
+  const [table = ""] = (await readdir(db)).filter((name) => name.endsWith(".sst"));
+  const bytes = await readFile(join(db, table));
+  bytes[bytes.length >> 1]! ^= 1;
+  await writeFile(join(db, table), bytes);
+  await assert.rejects(
+    forceNew({ ...order(data), revisionBump: 1000 }, ports()),
+    refusal("damaged", /checksum mismatch.*choose another survivor/),
+  );
 });
 
 test("forceNew() bumps after the whole log, for the survivor and for a member that joins", async () => {
