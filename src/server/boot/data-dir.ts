@@ -14,13 +14,16 @@ import { Backend, BackendError, type BackendMeta } from "../../storage/backend/i
 import { findEngineDir, SnapshotError, Snapshotter } from "../../storage/snapshot/index.ts";
 import {
   type ChooseSnapshot,
+  commitAfterGap,
   readLog,
   type WalContents,
   WalError,
 } from "../../storage/wal/index.ts";
 import { scanMembers } from "../apply/state-machine.ts";
+import { BootError } from "../errors.ts";
 import { formerPrefix, memberDir, snapDirOf, tokenPath, walDirOf } from "../paths.ts";
 import { decodeLogged } from "../requests.ts";
+import { refuseGap } from "./damage.ts";
 
 export type DataDirErrorCode =
   /** The directory holds no member data. */
@@ -130,7 +133,10 @@ async function read(dataDir: string, p: DataDirPorts): Promise<DataDir> {
         "engine lost data; choose another survivor",
     );
   };
-  const { contents: log } = await readLog(disk, walDir, choose, applied, { appliedBytes: 0 });
+  const found = await readLog(disk, walDir, choose, applied, { appliedBytes: 0 });
+  const log = found.contents;
+  if (engine !== undefined && received === undefined)
+    refuseGap(log, await commitAfterGap(disk, walDir, found), engine.meta, walDir);
   const { snapshot, entries } = log;
   const end = entries.at(-1) ?? snapshot;
   const from = received === undefined ? applied : snapshot.index;
@@ -202,7 +208,7 @@ function asDataDirError(error: unknown, dataDir: string): unknown {
   if (error instanceof BackendError || isForeign(error)) {
     return new DataDirError("foreign", `${dataDir}: ${error.message}`, { cause: error });
   }
-  if (error instanceof WalError || error instanceof SnapshotError) {
+  if (error instanceof WalError || error instanceof SnapshotError || error instanceof BootError) {
     return new DataDirError("damaged", error.message, { cause: error });
   }
   return error;

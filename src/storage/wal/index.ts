@@ -2,6 +2,7 @@
 
 export { crc32c } from "./crc32c.ts";
 export { readLog, readMetadata } from "./read.ts";
+export { commitAfterGap } from "./remnant.ts";
 export {
   type ChooseSnapshot,
   type WalContents,

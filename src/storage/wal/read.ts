@@ -32,7 +32,7 @@ interface ReadLimits {
 const dropShare = 1 / 8;
 
 /** The result of `readLog`. */
-interface ReadLog {
+export interface ReadLog {
   readonly segments: SegmentName[];
   readonly contents: WalContents;
   readonly end: LogEnd;

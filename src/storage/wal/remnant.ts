@@ -1,17 +1,23 @@
 // The bytes that follow a gap in the last segment (src/storage/wal/DESIGN.md#torn-writes).
 
-import type { MemberId } from "../../core/types.ts";
 import { asBuffer } from "../../lib/bytes/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Disk } from "../../ports/index.ts";
 import { ProtoError, raftpb, walpb } from "../../proto/index.ts";
 import { decodeFrameHeader, frameHeaderBytes, RecordType } from "./format.ts";
+import type { ReadLog } from "./read.ts";
 import type { WalOptions } from "./types.ts";
 
 /** Where the valid log ends. */
 export interface LogGap {
   readonly path: string;
   readonly offset: number;
+}
+
+/** Undefined if only zeros follow the log's end. */
+export function gapOf(dir: string, { segments, end }: ReadLog): LogGap | undefined {
+  const path = `${dir}/${segments.at(-1)?.name}`;
+  return end.hasRemnant ? { path, offset: end.offset } : undefined;
 }
 
 /** etcd ignores files with this ending too. */
@@ -35,10 +41,12 @@ async function* chunksFrom(disk: Disk, { path, offset }: LogGap): AsyncGenerator
 }
 
 /**
- * The highest commit index that `member` has saved after the gap while it had its own vote, or 0. A hard
+ * The highest commit index that the member has saved after a gap while it had its own vote, or 0. A hard
  * state counts only if another record follows it, because a recovery saves entries together with their commit.
  */
-export async function commitAfter(disk: Disk, gap: LogGap, member: MemberId): Promise<number> {
+export async function commitAfterGap(disk: Disk, dir: string, log: ReadLog): Promise<number> {
+  const gap = gapOf(dir, log);
+  if (gap === undefined) return 0;
   let commit = 0;
   for await (const chunk of chunksFrom(disk, gap)) {
     // The gap hides where frames begin, but each begins at a multiple of eight.
@@ -50,7 +58,7 @@ export async function commitAfter(disk: Disk, gap: LogGap, member: MemberId): Pr
       if (next + frameHeaderBytes > chunk.length || decodeFrameHeader(chunk, next).size === 0)
         continue;
       const state = hardStateIn(chunk.subarray(from, from + size));
-      if (state?.vote === member) commit = Math.max(commit, state.commit);
+      if (state?.vote === log.contents.metadata.nodeId) commit = Math.max(commit, state.commit);
     }
   }
   return commit;

@@ -11,7 +11,7 @@ import { encodeMetadata, RecordWriter } from "./format.ts";
 import { Pace } from "./pace.ts";
 import { EntryPositions } from "./positions.ts";
 import { readLog } from "./read.ts";
-import { commitAfter, keepRemnant } from "./remnant.ts";
+import { commitAfterGap, gapOf, keepRemnant } from "./remnant.ts";
 import { probeBytes, SegmentFiles } from "./segment-files.ts";
 import { listSegments, type SegmentName, segmentName } from "./segments.ts";
 import { Terms } from "./terms.ts";
@@ -170,8 +170,8 @@ export class Wal {
     const log = await readLog(disk, dir, choose, reached, { appliedBytes, committedBytes });
     const last = log.segments[log.segments.length - 1] as SegmentName;
     const path = `${dir}/${last.name}`;
-    const gap = log.end.hasRemnant ? { path, offset: log.end.offset } : undefined;
-    check?.(log.contents, gap ? await commitAfter(disk, gap, log.contents.metadata.nodeId) : 0);
+    check?.(log.contents, await commitAfterGap(disk, dir, log));
+    const gap = gapOf(dir, log);
     if (gap !== undefined) await keepRemnant(options, dir, gap);
     if (log.end.torn !== undefined) {
       logger.warn("cutting off a torn write at the end of the WAL", {

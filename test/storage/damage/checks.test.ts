@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { type Index, type MemberId, term } from "../../../src/core/types.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import type { Engine } from "../../../src/ports/index.ts";
+import { readDataDir } from "../../../src/server/boot/data-dir.ts";
 import { importReceived, storeReceived } from "../../../src/server/snapshots/install.ts";
 import { isEngineDamage, openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { inspectFolder } from "../../../src/storage/backend/rocks-folder.ts";
@@ -295,6 +296,13 @@ test("the only voter refuses a gap in its log that later commits follow", async 
     damage(behind, segment, change);
     await assert.rejects(start(), { code: "corrupt", message: /has a gap/ });
   }
+});
+
+test("a recovery refuses such a gap too, and does not drop the later writes", async () => {
+  damage((await members()).behind, segment, zeroSector(2048));
+  const openEngineReadOnly = (path: string) => openRocksEngine(path, { readOnly: true });
+  const read = readDataDir(dir, { ...memberPorts(), openEngineReadOnly });
+  await assert.rejects(read, { code: "damaged", message: /has a gap/ });
 });
 
 test("a start keeps a copy of the bytes after a torn write", async () => {

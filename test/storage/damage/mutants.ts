@@ -177,6 +177,13 @@ export const damageMutants: readonly DamageMutant[] = [
     killedBy: "only voter",
   },
   {
+    name: "recovery-across-gap",
+    file: "server/boot/data-dir.ts",
+    find: "await commitAfterGap(disk, walDir, found)",
+    put: "0",
+    killedBy: "a recovery refuses",
+  },
+  {
     name: "drop-remnant",
     file: "storage/wal/wal.ts",
     find: "if (gap !== undefined)",
