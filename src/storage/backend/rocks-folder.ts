@@ -40,7 +40,11 @@ export async function inspectFolder(dir: string): Promise<BrokenLogs | undefined
     throw new EngineDamage(`${path} ${problem}`);
   }
   const paths = logs.map((number) => join(dir, `${String(number).padStart(6, "0")}.log`));
-  const flaw = await flawOfLogs(paths, manifest.lastSequence);
+  const flaw = await flawOfLogs(paths, manifest.lastSequence).catch((error: unknown) => {
+    // Another process has the engine open, and has flushed a listed log.
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  });
   return flaw === undefined ? undefined : { flaw, paths };
 }
 
