@@ -99,7 +99,10 @@ export class ReserveFile implements SpaceReserve {
     const hasRoom = blocks * 512 >= triedBytes;
     await this.#file.truncate(hasRoom ? wantedBytes : this.#heldBytes);
     await this.#file.sync();
-    if (!hasRoom) throw new Error(`the file system has not allocated ${triedBytes} bytes`);
+    if (!hasRoom) {
+      if (this.#heldBytes === 0) await this.#file.close();
+      throw new Error(`the file system has not allocated ${triedBytes} bytes`);
+    }
     this.#device = dev;
     this.#rootBytes = (bfree - bavail) * frsize;
     this.#heldBytes = wantedBytes;

@@ -63,8 +63,11 @@ test("a flush fails when merges lack room for good, and does not wait for space"
   let number = 0;
   while (number < 32) await addTable(batch(number++));
   // Twenty small tables fit in 9 MiB, but a second copy of the 16 MB does not.
-  const { blocks, bfree, bsize } = statfsSync(dir.path);
-  assert.equal(mount("-o", `remount,size=${(blocks - bfree) * bsize + 9 * 2 ** 20}`), 0);
+  // The remount fails if a merge has meanwhile written more than that.
+  await until("a smaller disk", () => {
+    const { blocks, bfree, bsize } = statfsSync(dir.path);
+    return mount("-o", `remount,size=${(blocks - bfree) * bsize + 9 * 2 ** 20}`) === 0;
+  });
 
   await until(
     "a flush that waits for a merge",
