@@ -157,6 +157,32 @@ test("on an ext4 that root has filled, a member takes more than etcd's segment, 
   assert.equal((await again.maintenance.hashKv(member.endpoint)).hash, hash);
 });
 
+test("a leader whose engine waits for space does not keep a member from its snapshot", {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const cuts = ["--snapshot-count=10", "--snapshot-catchup-entries=1"];
+  const members = await membersOnDisks(stack, 3, 9000 * mib, cuts);
+  const [leader, other, behind] = members as [Member, Member, Member];
+  for (const member of members) member.start();
+  for (const member of members) await member.ready();
+  await behind.stop();
+  using client = leader.client();
+  using ofOther = other.client();
+  await until("the first member to lead", async () => {
+    const { header, leader: id } = await client.maintenance.status(leader.endpoint);
+    if (id !== header?.memberId) await ofOther.maintenance.moveLeader(header!.memberId);
+    return id === header?.memberId;
+  });
+  // This fills a segment, so that a cut drops the entries that the stopped member lacks.
+  for (let i = 0; i < 70; i++) await client.kv.put("key", randomBytes(mib));
+  fillDisk(leader, 0, 0);
+  await client.kv.put("last", randomBytes(mib));
+  await until("the engine's wait", async () => /engine waits for space/.test(leader.log()), 60);
+  behind.start();
+  await until("a snapshot", async () => /applied snapshot/.test(behind.log()), 60);
+});
+
 /** Writes until the member has ended, which it may do before it serves. */
 async function writeToTheEnd(
   member: Member,

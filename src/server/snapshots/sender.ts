@@ -30,9 +30,15 @@ export class OutgoingSnapshots {
   readonly #deps: OutgoingSnapshotsOptions;
   /** Members whose last snapshot was a copy that they have not taken. Their next one is etcd's file. */
   #untaken: MemberId[] = [];
+  #awaitedViews = 0;
 
   constructor(options: OutgoingSnapshotsOptions) {
     this.#deps = options;
+  }
+
+  /** Whether a member's snapshot cannot begin until the engine has written its rows. */
+  get waitsForEngine(): boolean {
+    return this.#awaitedViews > 0;
   }
 
   /** Call this when a member has stored its snapshot. */
@@ -57,7 +63,8 @@ export class OutgoingSnapshots {
       if (ports.receiveEngine && isLarge(state.backend, options)) {
         checkpoint = await openCheckpoint(ports, this.#deps.engineDir());
       }
-      view = await state.backend.view("bulk");
+      this.#awaitedViews++;
+      view = await state.backend.view("bulk").finally(() => this.#awaitedViews--);
       const { appliedIndex, appliedTerm, confState } = view.meta;
       const wanted = message.snapshot?.metadata.index ?? 0;
       assert(appliedIndex >= wanted, `view at ${appliedIndex} is below the snapshot at ${wanted}`);
