@@ -118,12 +118,12 @@ const unused = (): NameUse => ({
 });
 
 /**
- * The page /quoin/auth, from this member's own state. While authentication is on, only a
- * certificate of a user with the root role gets the names.
+ * The page /quoin/auth, from this member's own state. While authentication is on, only a user with
+ * the role root gets the names.
  */
-export function authJson(member: Member, names: ClientNames, socket: Socket): string {
+export function authJson(member: Member, names: ClientNames, username = ""): string {
   const { store } = member.state.auth;
   const { enabled, revision } = store;
-  const isRoot = store.checkAdmin({ username: commonNameOf(socket) ?? "", revision }) === undefined;
+  const isRoot = store.checkAdmin({ username, revision }) === undefined;
   return JSON.stringify({ enabled, revision, ...(isRoot ? { names: names.report() } : {}) });
 }

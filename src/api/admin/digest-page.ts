@@ -17,6 +17,12 @@ export interface PageLogins {
   readonly clientCertAuth: boolean;
 }
 
+/** A common name is a user only with --client-cert-auth, as in etcd's calls. */
+export const userOfCertificate = (
+  logins: PageLogins,
+  { socket }: HttpRequest,
+): string | undefined => (logins.clientCertAuth ? commonNameOf(socket) : undefined);
+
 /** The members that are computing this page. */
 const busy = new WeakSet<Member>();
 
@@ -63,16 +69,16 @@ async function digestOf({ reads }: Member, revision: number, gone: AbortSignal):
 
 async function isRoot(
   member: Member,
-  { passwords, clientCertAuth }: PageLogins,
-  { headers, socket }: HttpRequest,
+  logins: PageLogins,
+  request: HttpRequest,
   gone: AbortSignal,
 ): Promise<boolean> {
   const { store } = member.state.auth;
   const isAdmin = (username = ""): boolean =>
     store.checkAdmin({ username, revision: store.revision }) === undefined;
-  if (isAdmin(clientCertAuth ? commonNameOf(socket) : undefined)) return true;
-  const { name, password } = basicLogin(headers.authorization ?? "");
+  if (isAdmin(userOfCertificate(logins, request))) return true;
+  const { name, password } = basicLogin(request.headers.authorization ?? "");
   const user = store.user(name);
   if (user === undefined || user.options?.noPassword || !isAdmin(name)) return false;
-  return passwords.verify(password, user.password, () => !gone.aborted);
+  return logins.passwords.verify(password, user.password, () => !gone.aborted);
 }

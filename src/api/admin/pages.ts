@@ -6,7 +6,7 @@ import type { Member } from "../../server/index.ts";
 import { versionJson } from "../../server/index.ts";
 import type { HttpRequest, HttpResponse } from "../http/index.ts";
 import { authJson, type ClientNames } from "./client-names.ts";
-import { digestPage, type PageLogins } from "./digest-page.ts";
+import { digestPage, type PageLogins, userOfCertificate } from "./digest-page.ts";
 import { type HealthContext, healthPage, type PageResponse, plain, probePage } from "./health.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Pprof } from "./pprof.ts";
@@ -123,9 +123,9 @@ function pageNamed(
     case "/quoin/digest":
       return logins && (() => digestPage(member, logins, request, url.searchParams, gone));
     case "/quoin/auth":
-      if (clientNames === undefined) return undefined;
+      if (clientNames === undefined || logins === undefined) return undefined;
       return async () => {
-        const body = authJson(member, clientNames, request.socket);
+        const body = authJson(member, clientNames, userOfCertificate(logins, request));
         return { status: 200, contentType: "application/json", body };
       };
     case "/version":
