@@ -25,7 +25,7 @@ import { SortedRuns } from "../../lib/collections/sorted-runs.ts";
 import type { Cancel, Clock, Logger, Random } from "../../ports/index.ts";
 import { EtcdError, leasepb, quoinpb, type quotapb, rpcpb } from "../../proto/index.ts";
 import type { Backend, BackendView } from "../../storage/backend/index.ts";
-import { V2IndexFinder } from "../../storage/snapshot/index.ts";
+import { alarmOfRow, leaseOfRow, V2IndexFinder } from "../../storage/snapshot/index.ts";
 import {
   type AuthApplied,
   AuthMachine,
@@ -215,7 +215,7 @@ export class StateMachine {
     kv.reset();
     this.alarms.reset();
     for await (const rows of backend.scan("lease")) {
-      for (const [, value] of rows) lessor.restoreLease(leasepb.decodeLease(value));
+      for (const row of rows) lessor.restoreLease(leaseOfRow(row));
     }
     const history = known ?? (await historyOf(backend));
     for (const _ of kv.attachInTurns(history, this.keysOfTurn)) {
@@ -224,7 +224,7 @@ export class StateMachine {
     kv.restore(history, { ...backend.meta, currentRevision: backend.meta.revision });
     if (backend.meta.quotas !== undefined) loadRules(kv, backend.meta.quotas);
     for await (const rows of backend.scan("alarm")) {
-      for (const [key] of rows) this.alarms.activate(rpcpb.decodeAlarmMember(key));
+      for (const row of rows) this.alarms.activate(alarmOfRow(row));
     }
     await this.auth.restore(backend);
     await this.#restoreMembers(clusterId);

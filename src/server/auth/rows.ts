@@ -1,8 +1,8 @@
 /** Reads and writes the auth rows in etcd's exact format (server/storage/schema/auth*.go). */
 import type { AuthRows, AuthStore, Permission, Role, User } from "../../core/auth/index.ts";
-import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import { authpb } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
+import { authSettingOfRow, roleOfRow, userOfRow } from "../../storage/snapshot/index.ts";
 
 const enabledKey = Buffer.from("authEnabled");
 const revisionKey = Buffer.from("authRevision");
@@ -42,30 +42,15 @@ export function authRows(backend: () => Backend): AuthRows {
 export async function restoreAuth(backend: Backend, store: AuthStore): Promise<void> {
   const roles: Role[] = [];
   const users: User[] = [];
+  const settings = { enabled: false, revision: 0 };
   for await (const rows of backend.scan("authRoles")) {
-    for (const [, value] of rows) {
-      const role = authpb.decodeRole(value);
-      roles.push({ name: text(role.name), permissions: role.keyPermission });
-    }
+    for (const row of rows) roles.push(roleOfRow(row));
   }
   for await (const rows of backend.scan("authUsers")) {
-    for (const [, value] of rows) {
-      const user = authpb.decodeUser(value);
-      users.push({ ...user, name: text(user.name) });
-    }
+    for (const row of rows) users.push(userOfRow(row));
   }
-  let enabled = false;
-  let revision = 0;
   for await (const rows of backend.scan("auth")) {
-    for (const [key, value] of rows) {
-      if (enabledKey.equals(key)) enabled = value.byteLength === 1 && value[0] === 1;
-      else if (revisionKey.equals(key)) revision = counter(value);
-    }
+    for (const row of rows) Object.assign(settings, authSettingOfRow(row));
   }
-  store.restore({ users, roles, enabled, revision });
+  store.restore({ users, roles, ...settings });
 }
-
-const text = (bytes: Uint8Array): string => Buffer.from(bytes ?? emptyBytes).toString();
-
-const counter = (value: Uint8Array): number =>
-  Number(Buffer.from(value.buffer, value.byteOffset, value.byteLength).readBigUInt64BE());

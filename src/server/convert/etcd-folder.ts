@@ -14,7 +14,13 @@ import { type ClusterId, hexId, type Index } from "../../core/types.ts";
 import { emptyBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import type { Disk, Logger, Row } from "../../ports/index.ts";
 import { metaOfBucket, quotasInBucket } from "../../storage/backend/index.ts";
-import { SnapshotRevisions, Snapshotter } from "../../storage/snapshot/index.ts";
+import {
+  checkQuotas,
+  checkRows,
+  SnapshotRevisions,
+  Snapshotter,
+  stateBuckets,
+} from "../../storage/snapshot/index.ts";
 import {
   readLog,
   readMetadata,
@@ -123,6 +129,7 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     throw cannotConvert(o, `member ${hexId(nodeId)} was removed from its cluster`);
   }
   const { path, bytes, hasAlarms, quotas } = database;
+  if (isRestored) checkQuotas(path, quotas);
   const usesV2 = store?.hasData || entries.some(({ data }) => writesV2Data(data));
   const atMarker = { members: [], removed: [], ...store, clusterId, clusterVersion: undefined };
   const folder: EtcdFolder = {
@@ -200,6 +207,10 @@ async function readDatabase(disk: Disk, path: string, clusterId: ClusterId): Pro
   await using file = await SnapshotRevisions.open(disk, path, path);
   const rowsOf = async (bucket: string): Promise<Row[]> =>
     (await file.has(bucket)) ? (await Array.fromAsync(file.rows(bucket))).flat() : [];
+  for (const bucket of stateBuckets) {
+    if (!(await file.has(bucket))) continue;
+    for await (const rows of file.rows(bucket)) checkRows(path, bucket, rows);
+  }
   const membership: MembershipRow[] = [];
   for (const bucket of ["members", "members_removed", "cluster"] as const) {
     for (const [key, value] of await rowsOf(bucket)) membership.push({ bucket, key, value });

@@ -34,8 +34,10 @@ const defaultStorageVersion = "3.7.0";
 /** The length of a tombstone's key. Other keys are one byte shorter. */
 const revisionKeyBytesMax = 18;
 
+type BucketKind = Exclude<RowKind, "index">;
+
 /** etcd's buckets in the order of their names, and the kind of row each holds. */
-const bucketKinds: readonly (readonly [name: string, kind: RowKind])[] = [
+const bucketKinds: readonly (readonly [name: string, kind: BucketKind])[] = [
   ["alarm", "alarm"],
   ["auth", "auth"],
   ["authRoles", "authRoles"],
@@ -48,7 +50,7 @@ const bucketKinds: readonly (readonly [name: string, kind: RowKind])[] = [
   ["meta", "meta"],
 ];
 
-export const kindOfBucket: ReadonlyMap<string, RowKind> = new Map(bucketKinds);
+export const kindOfBucket: ReadonlyMap<string, BucketKind> = new Map(bucketKinds);
 
 /**
  * Used by Maintenance.Snapshot (with sha256) and for lagging members (without). The size must be

@@ -19,6 +19,7 @@ import type { Arrival } from "./arrival.ts";
 import { damaged } from "./bolt/leaf.ts";
 import { BoltReader, type Bucket, type RowsHow } from "./bolt/reader.ts";
 import { kindOfBucket } from "./export.ts";
+import { checkQuotas, checkRows } from "./state-rows.ts";
 import { SnapshotError } from "./types.ts";
 
 /** The file's record of the ID, also if it is void, and its revision without `moreRevisions`. */
@@ -215,10 +216,12 @@ class Import {
       const kind = kindOfBucket.get(bucket.name);
       if (kind === undefined || kind === "rev" || kind === "meta" || this.#replaces(kind)) continue;
       for await (const rows of this.#rowsOf(bucket)) {
+        checkRows(this.#name, kind, rows);
         if (changeAuth && (kind === "auth" || kind === "authUsers")) held[kind].push(...rows);
         else await importer.add(kind, rows);
       }
     }
+    checkRows(this.#name, "members", members ?? []);
     await importer.add("members", members ?? []);
     if (removedMembers) await importer.add("members_removed", removedMembers);
     const { auth, authUsers } = changeAuth?.(held) ?? held;
@@ -227,6 +230,7 @@ class Import {
     const totals = { revision: this.#revision, logicalBytes: this.#logicalBytes, rows: this.#rows };
     const own = { ...this.#file.meta, ...totals };
     const meta = changeMeta?.(own, this.#origin) ?? own;
+    checkQuotas(this.#name, meta.quotas);
     await importer.finish(meta);
     return meta;
   }

@@ -33,6 +33,16 @@ export { checkSeal, seal } from "./seal.ts";
 export { isLoadedDatabase, Snapshotter } from "./snap-files.ts";
 export { importChecked } from "./source.ts";
 export { isOutOfSpace } from "./space.ts";
+export {
+  alarmOfRow,
+  authSettingOfRow,
+  checkQuotas,
+  checkRows,
+  leaseOfRow,
+  roleOfRow,
+  stateBuckets,
+  userOfRow,
+} from "./state-rows.ts";
 export { snapshotStatus } from "./status.ts";
 export { replayingName, unfinishedRestore } from "./target.ts";
 export {

@@ -10,6 +10,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -18,6 +19,7 @@ import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
 import { etcd, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { fillDisk } from "../../../rigs/members/small-disks.ts";
 import { saveSnapshot } from "../../../rigs/members/snapshots.ts";
+import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import { readLog } from "../../../src/storage/wal/index.ts";
@@ -337,6 +339,28 @@ test("a copied snapshot is not converted, unless etcd has run on it", needsEtcd,
   await member.stop();
   await started(member, converting);
   assert.deepEqual(await look(member), expected);
+});
+
+test("an unreadable role stops the check, the conversion and a restore", needsEtcd, async (t) => {
+  const [member] = await membersOf(t, etcd("etcd35")!, 1);
+  await started(member);
+  using client = member.client();
+  await client.auth.roleAdd("marked");
+  await member.stop();
+  const database = join(member.dataDir, "member", "snap", "db");
+  const sound = readFileSync(database, "latin1");
+  // The name's length now reaches past the row.
+  writeFileSync(database, sound.replaceAll("\n\x06marked", "\n\x7fmarked"), "latin1");
+  const before = filesIn(member.dataDir);
+  const namesRow = /row 6d61726b6564 of the bucket authRoles/;
+
+  assert.match((await checkConversion(member)).output, namesRow);
+  assert.match((await failedStart(member, converting)).log, namesRow);
+  assert.deepEqual(filesIn(member.dataDir), before);
+  const target = `${member.dataDir}.restored`;
+  const restore = ["snapshot", "restore", database, "--skip-hash-check", `--data-dir=${target}`];
+  assert.match((await execute([join(launchers, "etcdutl"), ...restore])).output, namesRow);
+  assert.equal(existsSync(join(target, "member")), false);
 });
 
 test("a copy of a folder in the middle of its switch finishes by itself", needsEtcd, async (t) => {

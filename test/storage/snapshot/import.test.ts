@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { likeEtcds, makeBolt } from "../../../rigs/made-snapshot.ts";
 import { History } from "../../../src/core/mvcc/index.ts";
 import type { Row } from "../../../src/ports/index.ts";
-import { authpb, mvccpb } from "../../../src/proto/index.ts";
+import { authpb, leasepb, mvccpb } from "../../../src/proto/index.ts";
 import { encodeRevisionKey, revRow } from "../../../src/storage/backend/keys.ts";
 import {
   Arrival,
@@ -32,7 +32,7 @@ const boltOf = (revisions: readonly Row[], roles: readonly Row[] = []): Promise<
   makeBolt([
     ["authRoles", roles],
     ["key", revisions],
-    ["lease", [[Buffer.alloc(8, 1), Buffer.from("a lease")]]],
+    ["lease", [[Buffer.alloc(8, 1), leasepb.encodeLease(leasepb.newLease({ ttl: 5 }))]]],
     ["meta", []],
   ]);
 
@@ -117,6 +117,34 @@ test("importSnapshot names the file when the history refuses a row", async () =>
   const bad: Row = [encodeRevisionKey(3, 0, false), Buffer.from([0x0a, 9])];
   const importing = fromFile(await boltOf([row(2, 0, "a"), bad]), { history: new History() });
   await assert.rejects(importing, { code: "corrupt", message: /^\/made\.db is damaged: / });
+});
+
+const cutShort = Buffer.from([0x0a, 9]);
+for (const [bucket, key, value] of [
+  ["alarm", cutShort, Buffer.alloc(0)],
+  ["auth", Buffer.from("authRevision"), cutShort],
+  ["authRoles", Buffer.from("role"), cutShort],
+  ["authUsers", Buffer.from("user"), cutShort],
+  ["cluster", Buffer.from("downgrade"), cutShort],
+  ["lease", Buffer.alloc(8, 1), cutShort],
+  ["members", Buffer.from("1"), cutShort],
+  ["members_removed", Buffer.from("no ID"), Buffer.from("removed")],
+] as const) {
+  test(`importSnapshot refuses a row of ${bucket} that would stop the start`, async () => {
+    const buckets: [string, Row[]][] = [
+      [bucket, [[key, value]]],
+      ["key", []],
+      ["meta", []],
+    ];
+    const bolt = await makeBolt(buckets.sort(([a], [b]) => (a < b ? -1 : 1)));
+    const message = new RegExp(`row ${key.toString("hex")} of the bucket ${bucket} `);
+    await assert.rejects(fromFile(bolt), { code: "corrupt", message });
+  });
+}
+
+test("importSnapshot refuses quotas that would stop the start", async () => {
+  const importing = fromFile(await boltOf([]), { meta: (meta) => ({ ...meta, quotas: cutShort }) });
+  await assert.rejects(importing, { code: "corrupt", message: /quotas by prefix/ });
 });
 
 test("importArrival loads Quoin's snapshot as it arrives, and etcd's afterwards", async () => {
