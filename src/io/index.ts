@@ -1,6 +1,7 @@
 /** The Node implementations of src/ports. */
+
+export { type Collect, collectInSteps, exposeCollector } from "../collector/index.ts";
 export { createClock } from "./clock.ts";
-export { type Collect, collectInSteps, exposeCollector } from "./collector.ts";
 export { createDisk } from "./disk.ts";
 export { noFaults, openFaults, type SwitchableFaults } from "./faults.ts";
 export { HeldFolders } from "./held-folders.ts";

@@ -220,8 +220,8 @@ export class TlsContexts implements ServingTls {
    * Checks a verified certificate against the allowed names and the revocation list. Returns the
    * reason to reject it, or undefined.
    */
-  refusal(leaf: X509Certificate): string | undefined {
-    return refusalOf(leaf, this.#files, this.#revoked?.value);
+  refusal(chain: readonly X509Certificate[]): string | undefined {
+    return refusalOf(chain, this.#files, this.#revoked?.value);
   }
 
   #identityProblem(host: string, raw: Buffer): Error | undefined {

@@ -1,12 +1,13 @@
 /** Listening sockets for plain connections, TLS, or both on one port. */
+import type { X509Certificate } from "node:crypto";
 import { rmSync } from "node:fs";
 import net from "node:net";
 import type tls from "node:tls";
 import { messageOf } from "../lib/caught.ts";
 import { asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
 import { remoteHostPort, remoteIp } from "../lib/network/remote-address.ts";
-import type { Clock, Logger } from "../ports/index.ts";
-import { acceptTls, CertificateError, namesOf } from "../trust/index.ts";
+import type { Clock, Fields, Logger } from "../ports/index.ts";
+import { acceptTls, CertificateError, leafOf, namesOf } from "../trust/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";
 import type { PlainClients } from "./plain-clients.ts";
@@ -18,6 +19,8 @@ const defaultHandshakeMs = 10_000;
 const defaultConnectionsMax = 16 * 1024;
 /** TCP keepalive as in etcd: first probe after 30 s, then every 15 s, up to nine times. */
 const keepAlive = [true, 30_000, 15_000, 9];
+/** So many characters of a rejected certificate's names are logged. */
+const loggedNamesMax = 2048;
 /** First byte of every TLS connection: a handshake record (RFC 8446 section 5.1). */
 const handshakeRecord = 0x16;
 
@@ -213,6 +216,8 @@ export class Listener {
       secureContext,
       authorities: contexts.asksForCertificates ? authorities : undefined,
       alertsWithoutCertificate: refusal === undefined,
+      // Node parses the certificates again for this, which costs 3 % of a new connection.
+      refusal: contexts.mayRefuse ? refusalBy(contexts) : undefined,
       // Undefined ends the handshake: no protocol in common.
       ALPNCallback: ({ protocols }: { protocols: string[] }) =>
         ours.find((protocol) => protocols.includes(protocol)),
@@ -220,7 +225,7 @@ export class Listener {
     const socket = acceptTls(connection, settings, (problem) => {
       stopWaiting();
       if (problem !== undefined) this.#refuse(socket, problem.message, alertFor(problem));
-      else this.#check(socket, contexts).catch((error) => this.#reject(socket, messageOf(error)));
+      else this.#check(socket).catch((error) => this.#reject(socket, messageOf(error)));
     });
     // Reading the address caches it, so it can be logged after the connection closes.
     void socket.remoteAddress;
@@ -240,19 +245,13 @@ export class Listener {
     socket.on("error", onError).on("close", onClose);
   }
 
-  /** Applies the allowed names, the revocation lists and the address check to a trusted client. */
-  async #check(socket: tls.TLSSocket, contexts: ServingTls): Promise<void> {
-    // Node parses the certificate again for this, which costs 3 % of a new connection.
-    const isNeeded = contexts.mayRefuse || this.#options.checksAddress;
-    const leaf = isNeeded ? socket.getPeerX509Certificate() : undefined;
-    if (leaf !== undefined) {
-      const refusal = contexts.refusal(leaf);
-      if (refusal !== undefined) return this.#refuse(socket, refusal);
-      const from = remoteIp(socket);
-      if (this.#options.checksAddress && from !== undefined) {
-        const problem = await addressProblem(leaf, from, this.#resolver);
-        if (problem !== undefined) return this.#refuse(socket, problem);
-      }
+  /** Applies the address check to a trusted client. */
+  async #check(socket: tls.TLSSocket): Promise<void> {
+    const from = this.#options.checksAddress ? remoteIp(socket) : undefined;
+    const leaf = from === undefined ? undefined : leafOf(socket);
+    if (from !== undefined && leaf !== undefined) {
+      const problem = await addressProblem(leaf, from, this.#resolver);
+      if (problem !== undefined) return this.#refuse(socket, problem);
     }
     if (socket.destroyed || this.#closed !== undefined) {
       socket.destroy();
@@ -289,17 +288,34 @@ export class Listener {
   /** Without an `error` the client merely disconnected, which is logged at debug level. */
   #logRejection(socket: tls.TLSSocket, error: string | undefined): void {
     const { endpoint, logger } = this.#options;
-    const leaf = socket.getPeerX509Certificate?.();
-    const names = leaf === undefined ? undefined : namesOf(leaf);
     const fields = {
       "remote-addr": remoteHostPort(socket),
       "server-name": (socket as { servername?: string | false }).servername || "",
-      ...(names === undefined ? {} : { "ip-addresses": names.ips, "dns-names": names.dns }),
+      ...loggedNames(socket),
       error: error ?? "EOF",
     };
     const msg = `rejected connection on ${endpoint} endpoint`;
     if (error === undefined) logger.debug(msg, fields);
     else logger.warn(msg, fields);
+  }
+}
+
+const refusalBy = (contexts: ServingTls) => (chain: readonly X509Certificate[]) => {
+  const reason = contexts.refusal(chain);
+  return reason === undefined ? undefined : new Error(reason);
+};
+
+/** Empty without a readable certificate. */
+function loggedNames(socket: tls.TLSSocket): Fields {
+  try {
+    const shown = socket.getPeerCertificate();
+    if (shown?.raw === undefined) return {};
+    const { ips, dns } = namesOf({
+      subjectAltName: shown.subjectaltname?.slice(0, loggedNamesMax),
+    });
+    return { "ip-addresses": ips, "dns-names": dns };
+  } catch {
+    return {};
   }
 }
 

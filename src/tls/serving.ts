@@ -1,7 +1,7 @@
 /** What a listener needs for TLS, and a copy of it for a thread that reads no files. */
 import type { X509Certificate } from "node:crypto";
 import tls from "node:tls";
-import { Authorities, chainOf, commonNameOf, matchesHost } from "../trust/index.ts";
+import { Authorities, commonNameOf, matchesHost } from "../trust/index.ts";
 import { isRevoked, type RevocationList } from "./crl.ts";
 import type { TlsFiles } from "./types.ts";
 
@@ -26,7 +26,7 @@ export interface ServingTls {
   readonly mayRefuse: boolean;
   refresh(): void;
   serverContext(): VerifyingContext;
-  refusal(leaf: X509Certificate): string | undefined;
+  refusal(chain: readonly X509Certificate[]): string | undefined;
 }
 
 /** Plain data, which can be sent to another thread. */
@@ -66,8 +66,8 @@ export class CopiedTls implements ServingTls {
     return this.#made.context;
   }
 
-  refusal(leaf: X509Certificate): string | undefined {
-    return refusalOf(leaf, this.state.files, this.state.revoked);
+  refusal(chain: readonly X509Certificate[]): string | undefined {
+    return refusalOf(chain, this.state.files, this.state.revoked);
   }
 }
 
@@ -75,17 +75,18 @@ export class CopiedTls implements ServingTls {
 export const mayRefuse = ({ allowedCns, allowedHostnames, crlFile }: TlsFiles): boolean =>
   allowedCns.length > 0 || allowedHostnames.length > 0 || crlFile !== undefined;
 
-/** Why the allowed names or the revocation list reject a verified certificate, or undefined. */
+/** Why the allowed names or the revocation list reject a verified chain, or undefined. */
 export function refusalOf(
-  leaf: X509Certificate,
+  chain: readonly X509Certificate[],
   files: TlsFiles,
   revoked: readonly RevocationList[] | undefined,
 ): string | undefined {
+  const leaf = chain[0] as X509Certificate;
   const problem = allowProblem(leaf, files);
   if (problem !== undefined || files.crlFile === undefined) return problem;
   // Fail closed if the revocation list could never be read.
   if (revoked === undefined) return `the revocation list ${files.crlFile} was never read`;
-  for (const cert of chainOf(leaf)) {
+  for (const cert of chain) {
     if (!isRevoked(cert, revoked)) continue;
     // A list cannot revoke a root, but might contain the same serial number by chance.
     if (cert !== leaf && cert.subject === cert.issuer && cert.verify(cert.publicKey)) continue;

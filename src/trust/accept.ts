@@ -1,16 +1,20 @@
 /** The server's side of a handshake: OpenSSL judges the client's chain, and after its no, `verifyChain`. */
+import type { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { TLSSocket, TLSSocketOptions } from "node:tls";
 import { noCertificate } from "../lib/network/connection-failure.ts";
 import type { Authorities } from "./authorities.ts";
-import { chainOf, verifyChain } from "./chain.ts";
+import { formProblem, malformed, pathProblem } from "./chain.ts";
 import { nodeTls } from "./node.ts";
+import { judgePresented } from "./presented.ts";
 
 interface AcceptOptions extends Pick<TLSSocketOptions, "secureContext" | "ALPNCallback"> {
   /** The CAs of `secureContext`. If undefined, clients are not asked for a certificate. */
   readonly authorities: Authorities | undefined;
   /** Whether a client without a certificate fails in the handshake, with TLS's alert for that. */
   readonly alertsWithoutCertificate: boolean;
+  /** A further check of a trusted client's certificates. They are in the presented order. */
+  readonly refusal?: ((chain: readonly X509Certificate[]) => Error | undefined) | undefined;
 }
 
 /**
@@ -31,7 +35,7 @@ interface SocketInternals {
  */
 export function acceptTls(
   connection: Duplex,
-  { authorities, alertsWithoutCertificate, ...options }: AcceptOptions,
+  { authorities, alertsWithoutCertificate, refusal, ...options }: AcceptOptions,
   onVerdict: (problem: Error | undefined) => void,
 ): TLSSocket {
   const requestCert = authorities !== undefined;
@@ -44,7 +48,7 @@ export function acceptTls(
   socket._releaseControl();
   return socket.once("secure", () => {
     socket.secureConnecting = false;
-    const problem = authorities && clientProblem(socket, authorities);
+    const problem = authorities && clientProblem(socket, authorities, refusal);
     socket.authorized = requestCert && problem === undefined;
     onVerdict(problem);
   });
@@ -53,9 +57,22 @@ export function acceptTls(
 function clientProblem(
   socket: TLSSocket & SocketInternals,
   authorities: Authorities,
+  refusal: AcceptOptions["refusal"],
 ): Error | undefined {
-  if (socket.ssl.verifyError() === null && socket.ssl.hasPeerCertificate()) return undefined;
-  const leaf = socket.getPeerX509Certificate();
-  if (leaf === undefined) return new Error(noCertificate);
-  return verifyChain(chainOf(leaf), authorities.certificates, "client", Date.now());
+  if (!socket.ssl.hasPeerCertificate()) return new Error(noCertificate);
+  const isVerified = socket.ssl.verifyError() === null;
+  if (isVerified && refusal === undefined) return undefined;
+  const problemOf = (chain: readonly X509Certificate[]): Error | undefined => {
+    if (isVerified) return refusal?.(chain);
+    return (
+      pathProblem(chain, authorities.certificates, "client", Date.now()) ??
+      refusal?.(chain) ??
+      formProblem(chain)
+    );
+  };
+  try {
+    return judgePresented(socket, authorities, problemOf);
+  } catch (error) {
+    return malformed(error);
+  }
 }

@@ -67,12 +67,18 @@ const unsupportedNames = new Map([
   [x509.id_ce_policyMappings, "policy mappings"],
 ]);
 
-const known = new WeakMap<X509Certificate, CertificateFields>();
+/** By fingerprint, because anyone can present the public certificates of a trusted CA again and again. */
+const known = new Map<string, CertificateFields>();
+const knownMax = 64;
 
 /** Throws if the certificate is malformed. */
 export function fieldsOf(cert: X509Certificate): CertificateFields {
-  const fields = known.get(cert) ?? parse(cert);
-  known.set(cert, fields);
+  const id = cert.fingerprint256;
+  const fields = known.get(id) ?? parse(cert);
+  // The one that was used longest ago comes first.
+  known.delete(id);
+  known.set(id, fields);
+  if (known.size > knownMax) known.delete(known.keys().next().value as string);
   return fields;
 }
 

@@ -11,7 +11,7 @@ export type ChainUsage = "server" | "client";
 /** From a certificate up to a trusted one. Each is signed by the next. */
 type Path = readonly [X509Certificate, ...X509Certificate[]];
 
-const presentedMax = 16;
+export const presentedMax = 16;
 /** Go has the same limit. */
 const signatureChecksMax = 100;
 
@@ -35,20 +35,40 @@ export function verifyChain(
   usage: ChainUsage,
   nowMs: number,
 ): CertificateError | undefined {
+  return pathProblem(presented, roots, usage, nowMs) ?? formProblem(presented);
+}
+
+/**
+ * Go refuses a malformed certificate even if the path does not use it. Ask this last: parsing is slow,
+ * and the sender chooses how much there is.
+ */
+export function formProblem(presented: readonly X509Certificate[]): CertificateError | undefined {
+  try {
+    for (const cert of presented) fieldsOf(cert);
+    return undefined;
+  } catch (error) {
+    return malformed(error);
+  }
+}
+
+/** The part of `verifyChain` that parses only what a trusted CA has signed. */
+export function pathProblem(
+  presented: readonly X509Certificate[],
+  roots: readonly X509Certificate[],
+  usage: ChainUsage,
+  nowMs: number,
+): CertificateError | undefined {
   let fault: CertificateError | undefined;
   let difference: CertificateError | undefined;
   try {
     for (const path of signedPaths(presented, roots)) {
-      // Go refuses a malformed certificate even if the path does not use it.
-      for (const cert of presented) fieldsOf(cert);
       fault = pathFault(path, usage, nowMs);
       if (fault !== undefined) continue;
       difference = differenceFromGo(path);
       if (difference === undefined) return undefined;
     }
   } catch (error) {
-    if (error instanceof CertificateError) return error;
-    return invalid(`malformed certificate: ${messageOf(error)}`);
+    return error instanceof CertificateError ? error : malformed(error);
   }
   return difference ?? fault ?? unknownAuthority();
 }
@@ -161,6 +181,9 @@ export function allowsUsage(cert: X509Certificate, usage: ChainUsage): boolean {
 }
 
 const invalid = (reason: string): CertificateError => new CertificateError("invalid", reason);
+
+export const malformed = (error: unknown): CertificateError =>
+  invalid(`malformed certificate: ${messageOf(error)}`);
 
 const unknownAuthority = (): CertificateError =>
   new CertificateError("unknown-authority", "certificate signed by unknown authority");

@@ -2,7 +2,7 @@
 export { acceptTls } from "./accept.ts";
 export { firstWeakKey } from "./algorithms.ts";
 export { Authorities, authoritiesIn } from "./authorities.ts";
-export { allowsUsage, type ChainUsage, chainOf, maySign, verifyChain } from "./chain.ts";
+export { allowsUsage, type ChainUsage, maySign, verifyChain } from "./chain.ts";
 export { connectTls, type DialOptions, pemDialOptions, verifyingAgent } from "./dial.ts";
 export { CertificateError } from "./error.ts";
 export { type KeyPair, loadKeyPair } from "./key-pair.ts";
@@ -14,4 +14,5 @@ export {
   namesOf,
   serverNameOf,
 } from "./names.ts";
+export { leafOf } from "./presented.ts";
 export { type TrialResult, tryCertificate } from "./trial.ts";

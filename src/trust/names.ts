@@ -13,7 +13,7 @@ export interface Names {
 const alternative = /(?:^|, )(DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,"]*)/g;
 
 /** Never throws, because it also describes the certificates of refused peers. */
-export function namesOf(cert: X509Certificate): Names {
+export function namesOf(cert: Pick<X509Certificate, "subjectAltName">): Names {
   const dns: string[] = [];
   const ips: string[] = [];
   for (const [, kind, value] of printedNames(cert).matchAll(alternative)) {
@@ -23,7 +23,7 @@ export function namesOf(cert: X509Certificate): Names {
 }
 
 /** Node throws if the extension is malformed, and anyone can present such a certificate. */
-function printedNames(cert: X509Certificate): string {
+function printedNames(cert: Pick<X509Certificate, "subjectAltName">): string {
   try {
     return cert.subjectAltName ?? "";
   } catch {

@@ -119,6 +119,6 @@ test("TlsContexts reads PEM as editors on Windows save it", (t) => {
       logger: silent,
     });
     assert.ok(contexts.canServe, name);
-    assert.equal(contexts.refusal(new X509Certificate(cert)), undefined, name);
+    assert.equal(contexts.refusal([new X509Certificate(cert)]), undefined, name);
   }
 });

@@ -35,8 +35,7 @@ const edits: Record<string, Record<string, Edit>> = {
       killedBy: "leaf: issuer in upper case",
     },
     "admits a client without a certificate": {
-      find: " && socket.ssl.hasPeerCertificate()",
-      put: "",
+      find: "!socket.ssl.hasPeerCertificate()",
       killedBy: "test/trust/accept.test.ts",
     },
     "takes a server's usage": {

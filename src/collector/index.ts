@@ -1,17 +1,17 @@
 // Gives access to V8's garbage collector.
 
-import { setFlagsFromString } from "node:v8";
-
 export type Collect = (options: { readonly type: "minor" | "major" }) => void;
 
 let collect: Collect | undefined;
 
-/** The flag affects only contexts that are made while it is set. */
+/** The flag affects only contexts that are made while it is set. Another thread may clear it too soon. */
 export function exposeCollector(): Collect {
-  if (collect !== undefined) return collect;
-  setFlagsFromString("--expose-gc");
-  collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
-  setFlagsFromString("--no-expose-gc");
+  while (collect === undefined) {
+    const { setFlagsFromString } = process.getBuiltinModule("node:v8");
+    setFlagsFromString("--expose-gc");
+    collect = process.getBuiltinModule("node:vm").runInNewContext("globalThis.gc");
+    setFlagsFromString("--no-expose-gc");
+  }
   return collect;
 }
 
