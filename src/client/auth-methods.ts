@@ -1,7 +1,14 @@
 // Paths and codecs of the Auth service's RPCs.
 
+import { Reader } from "../proto/client/index.ts";
 import * as p from "../proto/gen/rpcpb.ts";
 import { method, read } from "./methods.ts";
+
+/** etcd 3.5 and 3.6 answer with names as they have stored them, which need not be UTF-8. */
+const withAnyNames =
+  <Response>(readResponse: (reader: Reader) => Response) =>
+  (bytes: Uint8Array): Response =>
+    readResponse(new Reader(bytes, "stored"));
 
 /** Authenticate is in methods.ts, because the client calls it by itself. */
 export const authMethods = {
@@ -9,8 +16,16 @@ export const authMethods = {
   disable: method("Auth/AuthDisable", p.encodeAuthDisableRequest, p.decodeAuthDisableResponse),
   status: read("Auth/AuthStatus", p.encodeAuthStatusRequest, p.decodeAuthStatusResponse),
   userAdd: method("Auth/UserAdd", p.encodeAuthUserAddRequest, p.decodeAuthUserAddResponse),
-  userGet: read("Auth/UserGet", p.encodeAuthUserGetRequest, p.decodeAuthUserGetResponse),
-  userList: read("Auth/UserList", p.encodeAuthUserListRequest, p.decodeAuthUserListResponse),
+  userGet: read(
+    "Auth/UserGet",
+    p.encodeAuthUserGetRequest,
+    withAnyNames(p.readAuthUserGetResponse),
+  ),
+  userList: read(
+    "Auth/UserList",
+    p.encodeAuthUserListRequest,
+    withAnyNames(p.readAuthUserListResponse),
+  ),
   userDelete: method(
     "Auth/UserDelete",
     p.encodeAuthUserDeleteRequest,
@@ -33,7 +48,11 @@ export const authMethods = {
   ),
   roleAdd: method("Auth/RoleAdd", p.encodeAuthRoleAddRequest, p.decodeAuthRoleAddResponse),
   roleGet: read("Auth/RoleGet", p.encodeAuthRoleGetRequest, p.decodeAuthRoleGetResponse),
-  roleList: read("Auth/RoleList", p.encodeAuthRoleListRequest, p.decodeAuthRoleListResponse),
+  roleList: read(
+    "Auth/RoleList",
+    p.encodeAuthRoleListRequest,
+    withAnyNames(p.readAuthRoleListResponse),
+  ),
   roleDelete: method(
     "Auth/RoleDelete",
     p.encodeAuthRoleDeleteRequest,

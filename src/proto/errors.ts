@@ -101,6 +101,10 @@ const table = {
     9,
     "the first quota needs every member to be up, and to run Quoin 0.8 or later",
   ],
+  MemberNeedsUtf8: [
+    9,
+    "a name that is not UTF-8 needs every member to be up, and to run etcd 3.5, etcd 3.6, or Quoin 0.16 or later",
+  ],
   ArchiverTooOld: [9, "the cluster has quotas, so its archiver needs Quoin 0.8 or later"],
 } as const satisfies Record<string, readonly [status: number, text: string, prefix?: "bare"]>;
 

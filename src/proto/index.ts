@@ -21,6 +21,7 @@ export * as walpb from "./gen/walpb.ts";
 export { plainEncoding } from "./plain-encoding.ts";
 export * as requestText from "./request-text.ts";
 export type { ReflectedFile, ServiceMethod } from "./services.ts";
+export { decodeStoredUser } from "./stored-user.ts";
 export { ProtoError, Reader, sizeCounter, sizeHalves, sizeId, sizeU32, Writer } from "./wire.ts";
 
 /** Loads the service descriptions for JSON and reflection, and with them protobufjs. */

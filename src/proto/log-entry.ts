@@ -14,8 +14,8 @@ export function encodeLogEntry(request: rpcpb.InternalRaftRequest): Uint8Array {
 
 /** Takes more than the decoder of a client's request does (see Reader). Throws ProtoError. */
 export function decodeLogEntry(data: Uint8Array): rpcpb.InternalRaftRequest {
-  if (!isUnskippable(data)) return rpcpb.readInternalRaftRequest(new Reader(data, "log-entry"));
-  const request = rpcpb.decodeInternalRaftRequest(data.subarray(1));
+  if (!isUnskippable(data)) return rpcpb.readInternalRaftRequest(new Reader(data, "stored"));
+  const request = rpcpb.readInternalRaftRequest(new Reader(data.subarray(1), "stored"));
   if (request.quota === undefined) throw new ProtoError("the entry needs a newer Quoin");
   return request;
 }

@@ -5,6 +5,7 @@
  * Counters (int64, uint64 without an id brand) are numbers, clamped to ±(2^53-1) when read;
  * identifiers are bigints.
  */
+import { bytesOfText, textOfBytes } from "../lib/bytes/byte-text.ts";
 
 // An import would also load the module's lazy exports, such as File and Blob.
 const { isUtf8 } = process.getBuiltinModule("node:buffer");
@@ -113,6 +114,12 @@ export class Writer {
     this.u32(n);
     this.pos += this.bytes.write(value, this.pos, n, "utf8");
   }
+
+  /** Writes a string that was read as "stored" with its original bytes. */
+  byteText(value: string): void {
+    if (value.isWellFormed()) this.text(value);
+    else this.blob(bytesOfText(value));
+  }
 }
 
 /** Encoded length of 64 bits by halves. */
@@ -151,6 +158,9 @@ export function sizeText(value: string): number {
   return sizeU32(n) + n;
 }
 
+export const sizeByteText = (value: string): number =>
+  value.isWellFormed() ? sizeText(value) : sizeBlob(bytesOfText(value));
+
 /** Length-prefixed size of a nested message whose own size is `n`. */
 export const sizeNested = (n: number): number => sizeU32(n) + n;
 
@@ -162,17 +172,18 @@ export class Reader {
   #hi = 0;
   #depth = 0;
   readonly #depthMax: number;
-  readonly #isLogEntry: boolean;
+  readonly #isStored: boolean;
 
   /**
+   * "stored" is for what etcd has logged or stored, which a member cannot refuse (DESIGN.md#what-etcd-has-stored).
    * A log entry wraps a client's request in one more level. Its unknown fields may be malformed: etcd
    * logs them as they came, and checks neither their numbers nor which group an end belongs to.
    */
-  constructor(bytes: Uint8Array, kind: "message" | "log-entry" = "message") {
+  constructor(bytes: Uint8Array, kind: "message" | "stored" = "message") {
     this.bytes = bytes;
     this.end = bytes.byteLength;
-    this.#isLogEntry = kind === "log-entry";
-    this.#depthMax = this.#isLogEntry ? maxDepth + 1 : maxDepth;
+    this.#isStored = kind === "stored";
+    this.#depthMax = this.#isStored ? maxDepth + 1 : maxDepth;
   }
 
   /** The number and wire type of the next field. */
@@ -185,7 +196,7 @@ export class Reader {
     }
     this.#varint();
     if (this.#hi === 0 && this.#lo >= 8) return this.#lo;
-    if (this.#hi !== 0 && this.#isLogEntry) return unknownFieldTag + (this.#lo & 7);
+    if (this.#hi !== 0 && this.#isStored) return unknownFieldTag + (this.#lo & 7);
     throw new ProtoError("field numbers are between 1 and 2^29-1");
   }
 
@@ -252,8 +263,9 @@ export class Reader {
     this.pos = start + n;
     const b = this.bytes;
     const bytes = Buffer.from(b.buffer, b.byteOffset + start, n);
-    if (!isUtf8(bytes)) throw new ProtoError("a string is not UTF-8", "text");
-    return bytes.toString("utf8");
+    if (isUtf8(bytes)) return bytes.toString("utf8");
+    if (this.#isStored) return textOfBytes(bytes);
+    throw new ProtoError("a string is not UTF-8", "text");
   }
 
   /** Reads a length prefix and checks that as many bytes are there. */
@@ -314,11 +326,11 @@ export class Reader {
   #skipGroup(field: number): void {
     const open = [field];
     while (open.length > 0) {
-      const tag = this.#isLogEntry ? this.u32() : this.tag();
+      const tag = this.#isStored ? this.u32() : this.tag();
       const wire = tag & 7;
       if (wire === 3) open.push(tag >>> 3);
       else if (wire !== endOfGroup) this.skip(tag);
-      else if (open.pop() !== tag >>> 3 && !this.#isLogEntry) {
+      else if (open.pop() !== tag >>> 3 && !this.#isStored) {
         throw new ProtoError("a group ends that is not open");
       }
     }
@@ -343,7 +355,7 @@ export class Reader {
         hi |= bits >>> 4;
       } else hi |= bits << (shift - 32);
       if (byte < 128) {
-        if (shift === 63 && byte > 1 && !this.#isLogEntry) break;
+        if (shift === 63 && byte > 1 && !this.#isStored) break;
         this.#lo = lo >>> 0;
         this.#hi = hi >>> 0;
         return;

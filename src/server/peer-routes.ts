@@ -9,7 +9,7 @@ import { quoinVersion } from "../lib/version.ts";
 import { EtcdError, leasepb, ProtoError, rpcpb } from "../proto/index.ts";
 import type { ClientCredentials } from "./auth/index.ts";
 import type { Caller } from "./caller.ts";
-import { lockCapability } from "./capabilities.ts";
+import { byteNameCapability, lockCapability } from "./capabilities.ts";
 import { handoverCapability } from "./cluster/handovers.ts";
 import { renewBatch } from "./leases/lease-forwarding.ts";
 import type { Member } from "./member.ts";
@@ -79,6 +79,7 @@ export function memberRoutes(member: Member) {
           ...quotaCapability,
           ...copyCapability,
           ...lockCapability,
+          ...byteNameCapability,
           ...memoryReport(member),
           ...member.health.report,
         }),

@@ -55,7 +55,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/process/{three-members,undo/manual,upgrade}.test.ts", "ci"],
   ["test/process/{continuous-backup-page,switchover/page,tenants/members,sick}.test.ts", "ci"],
   ["test/process/{copied-snapshot,defrag,moved-folders,systemd-page}.test.ts", "ci"],
-  ["test/process/{own-calls,paused-leader,read-ahead}.test.ts", "ci"],
+  ["test/process/{older-etcd/names,own-calls,paused-leader,read-ahead}.test.ts", "ci"],
   ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],
 

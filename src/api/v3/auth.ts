@@ -1,5 +1,5 @@
 /** etcdserverpb.Auth. Source: etcd server/etcdserver/api/v3rpc/auth.go, v3_server.go. */
-import type { User } from "../../core/auth/index.ts";
+import { shownName, type User } from "../../core/auth/index.ts";
 import { hostOf } from "../../core/usage/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
@@ -14,10 +14,10 @@ import {
 import { identify, openAccount, requireRootOfCluster } from "./access.ts";
 import { newTokenPrefix } from "./closed-logins.ts";
 import { currentHeader, unary } from "./context.ts";
+import { type Proposed, withStoredNames } from "./stored-names.ts";
 import type { ApiContext } from "./types.ts";
 
 type Header = rpcpb.ResponseHeader;
-type Proposed = Partial<rpcpb.InternalRaftRequest>;
 
 export function authMethods(ctx: ApiContext): [string, Method][] {
   const passwords = ctx.passwords ?? new Passwords();
@@ -30,7 +30,7 @@ export function authMethods(ctx: ApiContext): [string, Method][] {
   return named.map(([name, method]) => [`/etcdserverpb.Auth/${name}`, method]);
 }
 
-/** Builds a method that proposes its request unchanged. Permissions are checked when applied. */
+/** Builds a method that proposes its request. Permissions are checked when applied. */
 function proposal<Q>(
   ctx: ApiContext,
   decode: (bytes: Uint8Array) => Q,
@@ -53,15 +53,17 @@ function submit(
   reply: Reply<MessageBytes>,
 ): void {
   identify(ctx, call, reply, (who) => {
-    ctx.member.proposals.auth(
-      request,
-      (error, applied) => {
-        if (applied === undefined) reply(error);
-        else reply(undefined, answer(applied, currentHeader(ctx)));
-      },
-      who,
-      openAccount(ctx, call),
-    );
+    withStoredNames(ctx, call, who, request, reply, (meant) => {
+      ctx.member.proposals.auth(
+        meant,
+        (error, applied) => {
+          if (applied === undefined) reply(error);
+          else reply(undefined, answer(applied, currentHeader(ctx)));
+        },
+        who,
+        openAccount(ctx, call),
+      );
+    });
   });
 }
 
@@ -73,7 +75,7 @@ const bare =
 
 function namesOf(applied: AuthApplied): string[] {
   assert(applied.kind === "authNames", `names were asked for, ${applied.kind} came`);
-  return [...applied.names];
+  return applied.names.map(shownName);
 }
 
 const storeMethods = (ctx: ApiContext): [string, Method][] => [

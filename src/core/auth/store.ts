@@ -6,6 +6,7 @@
 import { emptyBytes, equalBytes, toLatin1 } from "../../lib/bytes/bytes.ts";
 import { TextMap } from "../../lib/collections/text-map.ts";
 import { isValidRange, KeySet } from "./key-set.ts";
+import { sortedNames } from "./names.ts";
 import { roleBytes, sumOf, userBytes } from "./sizes.ts";
 import {
   type AuthInfo,
@@ -170,7 +171,7 @@ export class AuthStore {
 
   /** Sorted by bytes. */
   userNames(): string[] {
-    return sortedNames([...this.#users.keys()]);
+    return sortedNames(this.#users.keys());
   }
 
   // --- roles ---------------------------------------------------------------------------------
@@ -226,7 +227,7 @@ export class AuthStore {
 
   /** Sorted by bytes. */
   roleNames(): string[] {
-    return sortedNames([...this.#roles.keys()]);
+    return sortedNames(this.#roles.keys());
   }
 
   // --- permission checks ---------------------------------------------------------------------
@@ -331,15 +332,4 @@ function sortByKey(list: readonly Permission[]): Permission[] {
   const keyed = list.map((permission) => ({ permission, key: toLatin1(permission.key) }));
   keyed.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   return keyed.map(({ permission }) => permission);
-}
-
-/** Sorts in UTF-8 byte order, which differs from JavaScript's UTF-16 string order. */
-function sortedNames(names: string[]): string[] {
-  return names.sort((a, b) => {
-    const left = Array.from(a, (c) => c.codePointAt(0) as number);
-    const right = Array.from(b, (c) => c.codePointAt(0) as number);
-    const at = left.findIndex((c, i) => c !== right[i]);
-    if (at === -1) return left.length - right.length;
-    return (left[at] as number) - (right[at] ?? -1);
-  });
 }

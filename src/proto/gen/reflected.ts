@@ -1851,7 +1851,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "password": {
        "type": "string",
@@ -1871,7 +1872,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       }
      }
     },
@@ -1879,7 +1881,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       }
      }
     },
@@ -1887,7 +1890,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "password": {
        "type": "string",
@@ -1903,11 +1907,13 @@ export const reflected: INamespace = {
      "fields": {
       "user": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "role": {
        "type": "string",
-       "id": 2
+       "id": 2,
+       "options": {}
       }
      }
     },
@@ -1915,11 +1921,13 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "role": {
        "type": "string",
-       "id": 2
+       "id": 2,
+       "options": {}
       }
      }
     },
@@ -1927,7 +1935,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       }
      }
     },
@@ -1935,7 +1944,8 @@ export const reflected: INamespace = {
      "fields": {
       "role": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       }
      }
     },
@@ -1943,7 +1953,8 @@ export const reflected: INamespace = {
      "fields": {
       "role": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       }
      }
     },
@@ -1951,7 +1962,8 @@ export const reflected: INamespace = {
      "fields": {
       "name": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "perm": {
        "type": "authpb.Permission",
@@ -1963,7 +1975,8 @@ export const reflected: INamespace = {
      "fields": {
       "role": {
        "type": "string",
-       "id": 1
+       "id": 1,
+       "options": {}
       },
       "key": {
        "type": "bytes",

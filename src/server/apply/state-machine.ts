@@ -278,9 +278,10 @@ export class StateMachine {
     if (request.clusterMemberAttrSet !== undefined) {
       const { memberId, memberAttributes, identity } = request.clusterMemberAttrSet;
       if (identity !== undefined) this.#claimIdentity(identity, at);
+      // etcd stores these as JSON, which has U+FFFD for each byte that is not UTF-8.
       const attributes = {
-        name: memberAttributes?.name ?? "",
-        clientURLs: memberAttributes?.clientUrls ?? [],
+        name: memberAttributes?.name.toWellFormed() ?? "",
+        clientURLs: memberAttributes?.clientUrls.map((url) => url.toWellFormed()) ?? [],
       };
       this.persistMembers(this.cluster.setAttributes(memberId, attributes).rows);
       return this.#done();

@@ -9,6 +9,7 @@ import {
   type LeaseKeys,
   type Permission,
   RequestChecks,
+  shownName,
 } from "../../core/auth/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { EtcdError, type rpcpb } from "../../proto/index.ts";
@@ -212,7 +213,8 @@ export class AuthMachine {
     fields: Record<string, string> = {},
   ): AuthApplied | EtcdError {
     if (result !== undefined) return new EtcdError(result);
-    this.#deps.logger.info(message, fields);
+    const shown = Object.entries(fields).map(([field, name]) => [field, shownName(name)]);
+    this.#deps.logger.info(message, Object.fromEntries(shown));
     return done;
   }
 }

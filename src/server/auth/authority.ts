@@ -2,7 +2,7 @@
  * Identifies the user of a request. Source: etcd server/auth/store.go AuthInfoFromCtx,
  * AuthInfoFromTLS, and etcdserver/v3_server.go.
  */
-import type { AuthInfo, AuthStore } from "../../core/auth/index.ts";
+import { type AuthInfo, type AuthStore, shownName } from "../../core/auth/index.ts";
 import type { Cancel, Clock } from "../../ports/index.ts";
 import { EtcdError } from "../../proto/index.ts";
 import type { Reply } from "../requests.ts";
@@ -92,7 +92,8 @@ export class Authority {
     if (!store.enabled) return credentials.commonName();
     const token = credentials.token();
     if (token === undefined) return this.#byCertificate(credentials)?.username;
-    return tokens.info(token, store.revision, clock.nowMs())?.username;
+    const info = tokens.info(token, store.revision, clock.nowMs());
+    return info && shownName(info.username);
   }
 
   #byCertificate(credentials: ClientCredentials): AuthInfo | undefined {

@@ -136,7 +136,8 @@ export class JsonWebTokens implements Tokens {
     if (from === undefined || until === undefined) return undefined;
     // Go truncates fractions. No issued token has a negative revision.
     const counted = Math.trunc(Math.max(0, Math.min(revision, Number.MAX_SAFE_INTEGER)));
-    return { info: { username, revision: counted }, from, until };
+    // Go reads half a surrogate pair as U+FFFD. Here it would stand for a byte.
+    return { info: { username: username.toWellFormed(), revision: counted }, from, until };
   }
 }
 

@@ -1,5 +1,6 @@
 /** Reads and writes the auth rows in etcd's exact format (server/storage/schema/auth*.go). */
 import type { AuthRows, AuthStore, Permission, Role, User } from "../../core/auth/index.ts";
+import { bytesOfText } from "../../lib/bytes/byte-text.ts";
 import { authpb } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
 import { authSettingOfRow, roleOfRow, userOfRow } from "../../storage/snapshot/index.ts";
@@ -18,17 +19,17 @@ export const permissionToProto = (p: Permission): authpb.Permission =>
 export function authRows(backend: () => Backend): AuthRows {
   return {
     putUser: ({ name, password, roles, options }) => {
-      const key = Buffer.from(name);
+      const key = bytesOfText(name);
       const user = authpb.newUser({ name: key, password, roles: [...roles], options });
       backend().putRow("authUsers", key, authpb.encodeUser(user));
     },
-    deleteUser: (name) => backend().deleteRow("authUsers", Buffer.from(name)),
+    deleteUser: (name) => backend().deleteRow("authUsers", bytesOfText(name)),
     putRole: ({ name, permissions }) => {
-      const key = Buffer.from(name);
+      const key = bytesOfText(name);
       const role = { name: key, keyPermission: permissions.map(permissionToProto) };
       backend().putRow("authRoles", key, authpb.encodeRole(role));
     },
-    deleteRole: (name) => backend().deleteRow("authRoles", Buffer.from(name)),
+    deleteRole: (name) => backend().deleteRow("authRoles", bytesOfText(name)),
     putEnabled: (enabled) => backend().putRow("auth", enabledKey, Uint8Array.of(enabled ? 1 : 0)),
     putRevision: (revision) => {
       const value = Buffer.alloc(8);

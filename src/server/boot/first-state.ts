@@ -7,7 +7,7 @@ import { revision } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
-import { authpb, leasepb } from "../../proto/index.ts";
+import { authpb, decodeStoredUser, leasepb } from "../../proto/index.ts";
 import type { Backend, BackendMeta } from "../../storage/backend/index.ts";
 import type { WalContents } from "../../storage/wal/index.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
@@ -71,7 +71,7 @@ async function checksumsOf(state: StateMachine, ports: Ports): Promise<Partial<t
 
 /** Passwords are checked before the log. A restore that sets one salts it anew for each member. */
 const withoutPassword = ([, user]: Row): Uint8Array =>
-  authpb.encodeUser({ ...authpb.decodeUser(user), password: emptyBytes });
+  authpb.encodeUser({ ...decodeStoredUser(user), password: emptyBytes });
 
 /** Only the leader's timer uses the remaining TTL. */
 const withoutCheckpoint = ([, lease]: Row): Uint8Array =>

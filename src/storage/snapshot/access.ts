@@ -1,10 +1,10 @@
 // Changes the users of a snapshot while it is restored, so that the restorer can log in afterwards.
 // The rows have etcd's format (server/storage/schema/auth*.go).
 
-import { root } from "../../core/auth/index.ts";
+import { root, sortedNames } from "../../core/auth/index.ts";
 import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Row } from "../../ports/index.ts";
-import { authpb } from "../../proto/index.ts";
+import { authpb, decodeStoredUser } from "../../proto/index.ts";
 import { type RestoredAccess, SnapshotError } from "./types.ts";
 
 /** The rows of the two buckets that a restore may change. */
@@ -28,8 +28,8 @@ export function withAccess(stored: AuthBuckets, access: RestoredAccess): AuthBuc
   const users = [...names].map((name): Row => {
     const key = Buffer.from(name);
     const value = rowValue(stored.authUsers, key);
-    const user = value ? authpb.decodeUser(value) : newUser(key);
-    const roles = [...new Set([...user.roles, root])].sort(byBytes);
+    const user = value ? decodeStoredUser(value) : newUser(key);
+    const roles = sortedNames(new Set([...user.roles, root]));
     const password = name === login?.name ? withPassword(login.passwordHash) : {};
     return [key, authpb.encodeUser({ ...user, roles, ...password })];
   });
@@ -50,8 +50,6 @@ const withPassword = (password: Uint8Array) => ({ password, options: { noPasswor
 
 const newUser = (name: Uint8Array): authpb.User =>
   authpb.newUser({ name, ...withPassword(emptyBytes) });
-
-const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 const rowValue = (rows: readonly Row[], key: Uint8Array): Uint8Array | undefined =>
   rows.find(([other]) => Buffer.compare(other, key) === 0)?.[1];

@@ -5,10 +5,11 @@
 import type { Role, User } from "../../core/auth/index.ts";
 import { clusterFromRows } from "../../core/membership/index.ts";
 import type { ClusterId } from "../../core/types.ts";
+import { textOfBytes } from "../../lib/bytes/byte-text.ts";
 import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Row } from "../../ports/index.ts";
-import { authpb, leasepb, quotapb, rpcpb } from "../../proto/index.ts";
+import { authpb, decodeStoredUser, leasepb, quotapb, rpcpb } from "../../proto/index.ts";
 import type { RowKind } from "../backend/index.ts";
 import { damaged } from "./bolt/leaf.ts";
 
@@ -18,15 +19,13 @@ export const alarmOfRow = ([key]: Row): rpcpb.AlarmMember => rpcpb.decodeAlarmMe
 
 export function roleOfRow([, value]: Row): Role {
   const role = authpb.decodeRole(value);
-  return { name: text(role.name), permissions: role.keyPermission };
+  return { name: textOfBytes(role.name), permissions: role.keyPermission };
 }
 
 export function userOfRow([, value]: Row): User {
-  const user = authpb.decodeUser(value);
-  return { ...user, name: text(user.name) };
+  const user = decodeStoredUser(value);
+  return { ...user, name: textOfBytes(user.name) };
 }
-
-const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
 /** What a row of the bucket `auth` sets. */
 export function authSettingOfRow([key, value]: Row): { enabled?: boolean; revision?: number } {
