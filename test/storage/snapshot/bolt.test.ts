@@ -239,3 +239,10 @@ test("pages that lie all over a file are read without their surroundings, and ne
   assert.equal(Math.max(...(await readAll(1237))), 4 * pageBytes);
   assert.equal((await readAll(1)).length, count / 64);
 });
+
+test("a small file can be read any number of times", async () => {
+  const disk = new MemoryDisk();
+  await write(disk, "/db", new Map([["key", [[Buffer.from("k"), Buffer.from("v")]]]]));
+  const reader = await BoltReader.open(disk, "/db");
+  for (let i = 0; i < 100; i++) assert.equal((await reader.buckets()).length, 1);
+});

@@ -50,7 +50,6 @@ export class BoltReader {
   readonly meta: BoltMeta;
   readonly #name: string;
   readonly #ahead: ReadAhead;
-  #pagesLeft: number;
   #bytesRead = 0;
 
   private constructor(file: File, name: string, meta: BoltMeta) {
@@ -58,7 +57,6 @@ export class BoltReader {
     this.#name = name;
     this.#ahead = new ReadAhead(file);
     this.meta = meta;
-    this.#pagesLeft = 4 * meta.highWater;
   }
 
   /** Rejects with SnapshotError if the file is not a bbolt file or is truncated. */
@@ -152,10 +150,12 @@ export class BoltReader {
     depth: number,
     skipped: number[],
     passing: boolean,
+    // One walk of a sound tree meets no page twice. A reader may make any number of walks.
+    walk = { pagesLeft: this.meta.highWater },
   ): AsyncGenerator<Buffer[]> {
     const { pageBytes, highWater } = this.meta;
-    this.#pagesLeft -= ids.length;
-    if (depth > depthMax || this.#pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
+    walk.pagesLeft -= ids.length;
+    if (depth > depthMax || walk.pagesLeft < 0) throw this.#corrupt("its pages form a cycle");
     const stray = ids.find((id) => id < 2 || id >= highWater);
     if (stray !== undefined) throw this.#corrupt(`it refers to page ${stray} of ${highWater}`);
     let next = 0;
@@ -174,7 +174,7 @@ export class BoltReader {
         if (isLeaf) leaves.push(page);
         // A page that took its own read may be large.
         if (leaves.length > 0 && !(isLeaf && isRead)) yield leaves.splice(0);
-        if (!isLeaf) yield* this.#leaves(this.#children(page), depth + 1, skipped, passing);
+        if (!isLeaf) yield* this.#leaves(this.#children(page), depth + 1, skipped, passing, walk);
       }
       if (leaves.length > 0) yield leaves;
     }
