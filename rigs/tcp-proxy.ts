@@ -13,6 +13,9 @@ export class TcpProxy implements AsyncDisposable {
   #upLeft = Number.POSITIVE_INFINITY;
   #damageUpLeft = Number.POSITIVE_INFINITY;
   #upPerSecond = Number.POSITIVE_INFINITY;
+  #downPerSecond = Number.POSITIVE_INFINITY;
+  /** When the bytes that came from the server so far have passed the slow link. */
+  #downFreeMs = 0;
   #heldAfterDown = Number.POSITIVE_INFINITY;
   #damaged: string | undefined;
   #losesWhen: (() => Promise<boolean>) | undefined;
@@ -83,6 +86,11 @@ export class TcpProxy implements AsyncDisposable {
     this.#upPerSecond = bytesPerSecond;
   }
 
+  /** All downloads share a link of this rate. */
+  slowDownloads(bytesPerSecond: number): void {
+    this.#downPerSecond = bytesPerSecond;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const socket of this.#sockets) socket.destroy();
     await new Promise((resolve) => this.#server.close(resolve));
@@ -139,7 +147,8 @@ export class TcpProxy implements AsyncDisposable {
       }
       if (chunk.byteLength < this.#downLeft) {
         this.#downLeft -= chunk.byteLength;
-        this.#pass(chunk, server, client);
+        if (this.#downPerSecond === Number.POSITIVE_INFINITY) this.#pass(chunk, server, client);
+        else this.#passSlowly(chunk, server, client);
         return;
       }
       const passed = chunk.subarray(0, this.#downLeft);
@@ -158,6 +167,14 @@ export class TcpProxy implements AsyncDisposable {
     }
     this.#pass(chunk, server, client);
     server.resume();
+  }
+
+  #passSlowly(chunk: Buffer, from: Socket, to: Socket): void {
+    const nowMs = performance.now();
+    const takesMs = (chunk.byteLength / this.#downPerSecond) * 1000;
+    this.#downFreeMs = Math.max(this.#downFreeMs, nowMs) + takesMs;
+    from.pause();
+    setTimeout(() => to.write(chunk, () => from.resume()), this.#downFreeMs - nowMs);
   }
 
   #pass(chunk: Buffer, from: Socket, to: Socket): void {

@@ -176,10 +176,11 @@ function buildV2({ config, member, passwords, limits, clock, logger }: PortParts
   });
 }
 
-function buildGateway({ config, member, methods, limits, clock }: PortParts): Gateway {
+function buildGateway({ config, member, methods, limits, clock, logger }: PortParts): Gateway {
   return new Gateway({
     methods,
     clock,
+    logger,
     requestBytesMax: limits.receiveMessageBytes,
     heldBytesMax: limits.serverHeldBytes,
     usersByCertificate: () => config.clientTls?.clientCertAuth === true && member.authority.enabled,

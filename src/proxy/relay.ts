@@ -1,10 +1,19 @@
 // Passes a client's call on to a member, with its credentials and deadline, and the outcome back.
 
+import { methods } from "../client/index.ts";
 import { emptyBytes } from "../lib/bytes/bytes.ts";
-import type { ServiceMethod } from "../proto/index.ts";
+import { ProtoError, rpcpb, type ServiceMethod } from "../proto/index.ts";
 import type { CallSink } from "../rpc/client/index.ts";
-import type { BaseCall, Method, StreamCall, UnaryCall } from "../rpc/index.ts";
-import { type Upstream, UpstreamCall, type UpstreamHead } from "./upstream.ts";
+import {
+  type BaseCall,
+  freeAnswerBytes,
+  type Method,
+  Place,
+  Status,
+  type StreamCall,
+  type UnaryCall,
+} from "../rpc/index.ts";
+import { tooManyText, type Upstream, UpstreamCall, type UpstreamHead } from "./upstream.ts";
 
 /** All headers from which a member learns who calls. */
 export const credentialHeaders: readonly string[] = ["token", "authorization"];
@@ -53,21 +62,51 @@ function passOwnTrailers(
   }
 }
 
+/** A read whose answer finds no room is dropped, and is passed on again when it is its turn. */
 function relayUnary(upstream: Upstream, request: Uint8Array, call: UnaryCall): void {
+  const { room } = call;
   let answer = emptyBytes;
+  let place: Place | undefined;
   const sink: CallSink = {
     backlogged: false,
     message: (bytes) => {
       answer = bytes;
     },
     end: (failure, trailers) => {
+      const { length } = answer;
+      if (!failure && room !== undefined && length > freeAnswerBytes) {
+        place ??= new Place(room, call, false);
+        if (!room.tryTake(place, length) && isRead(call.path, passed.request)) {
+          answer = emptyBytes;
+          if (room.wait(place, length, passed.request.length, () => passed.repeat())) return;
+          call.fail(Status.unavailable, tooManyText);
+          return;
+        }
+        room.take(place, length);
+      }
       passOwnTrailers(trailers, call);
+      if (failure || length <= freeAnswerBytes) place?.done();
       if (failure) call.fail(failure.status, failure.message);
-      else call.respond(answer);
+      else call.respond(answer, place);
     },
   };
   const passed = new UpstreamCall(upstream, headOf(call), sink, request);
-  call.onCancel = () => passed.cancel();
+  call.onCancel = () => {
+    passed.cancel();
+    place?.done();
+  };
+}
+
+/** Whether the request changes nothing, so that it can be sent again. */
+function isRead(path: string, request: Uint8Array): boolean {
+  if (path !== methods.txn.path) return path === methods.range.path;
+  try {
+    const { success, failure } = rpcpb.decodeTxnRequest(request);
+    return [...success, ...failure].every((op) => op.requestRange !== undefined);
+  } catch (error) {
+    if (error instanceof ProtoError) return false;
+    throw error;
+  }
 }
 
 /** Each side is read only as fast as the other takes the messages. */

@@ -38,6 +38,7 @@ const congestedBytes = 64 * 1024;
 /** Counted for each message that waits for a connection, so that empty ones count too. */
 const messageOverheadBytes = 128;
 const attemptsMax = 3;
+export const tooManyText = "too many requests wait in the proxy; try again";
 
 /** The sink is never called from inside a method of the call, nor after `cancel`. */
 export class UpstreamCall {
@@ -85,10 +86,23 @@ export class UpstreamCall {
       this.#count();
       if (this.#upstream.freeBytes >= 0) return;
       // After any other status, etcd's client would give up its watches.
-      throw new CallFailure(Status.unavailable, "too many requests wait in the proxy; try again");
+      throw new CallFailure(Status.unavailable, tooManyText);
     } catch (error) {
       this.#finish(failureOf(error));
     }
+  }
+
+  /** The request of a call that has only one, as the member gets it. */
+  get request(): Uint8Array {
+    return this.#kept[0] ?? emptyBytes;
+  }
+
+  /** Sends that request again, after the call has ended. */
+  repeat(): void {
+    this.#isOver = this.#isCancelled;
+    this.#attempts = 0;
+    this.#count();
+    this.#connect();
   }
 
   /** Ends the requests. Responses continue. */

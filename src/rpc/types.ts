@@ -3,6 +3,7 @@ import type * as net from "node:net";
 import type * as tls from "node:tls";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RpcLimits } from "./server/limits.ts";
+import type { Room, SendReceipt } from "./server/room.ts";
 import type { Share } from "./server/share.ts";
 import type { StatusCode } from "./status.ts";
 
@@ -47,6 +48,10 @@ export interface BaseCall {
   readonly ended: boolean;
   /** True if a message sent now would wait until the client reads. Absent if the call cannot tell. */
   readonly isBlocked?: boolean;
+  /** Where a read waits before it builds its answer. A call without one never waits. */
+  readonly room?: Room | undefined;
+  /** Drops the client's unsent answers by closing its connection, also after the call has ended. */
+  disconnect?(): void;
   /**
    * Runs once if the client cancels, the deadline passes or the connection closes. The server sends
    * DeadlineExceeded itself, so the handler only releases its resources.
@@ -66,7 +71,7 @@ export interface UnaryCall extends BaseCall {
    * Answers with OK. The bytes are read when the client's windows and the socket allow it, which may
    * be much later: they must never change again (copy out of memory that is reused).
    */
-  respond(message: MessageBytes): void;
+  respond(message: MessageBytes, receipt?: SendReceipt): void;
 }
 
 /** Messages both ways (also used for server-streaming methods: one message in, then onEnd). */
@@ -86,9 +91,10 @@ export interface StreamCall extends BaseCall {
   readonly writable: boolean;
   /**
    * Queues one message; it is always accepted, and its bytes must never change again. False means the queue is at its limit: stop until
-   * `onDrain`. A connection whose queues exceed `RpcLimits.connectionQueueBytes` is closed.
+   * `onDrain`. A connection whose streams exceed `RpcLimits.connectionQueueBytes` is closed.
+   * A receipt is done when the queue is empty, or when a later message brings another.
    */
-  send(message: MessageBytes): boolean;
+  send(message: MessageBytes, receipt?: SendReceipt): boolean;
   /** Sends the response headers now, without a message (a client may wait for them). */
   sendHeaders(): void;
   /** Ends the call with OK once everything queued is out. */

@@ -23,7 +23,7 @@ export { checkConversion } from "./convert/check.ts";
 export { type CertificateFindings, convertEtcdFolder, type FileLocks } from "./convert/convert.ts";
 export { readDiskBudget } from "./disk-budget.ts";
 export { BootError, type BootErrorCode, DiscoveryError, exitCodeOf, exitCodes } from "./errors.ts";
-export { CallAccount, type Client } from "./fair-share/client.ts";
+export { type AnswerTurn, CallAccount, type Client } from "./fair-share/client.ts";
 export { type CompactionPolicy, Compactor } from "./kv/compactor.ts";
 export type { HashKvResult, SnapshotSource } from "./kv/reads.ts";
 export { Measures } from "./measures.ts";

@@ -9,6 +9,7 @@ import { Gateway } from "../../src/api/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { loadServices, rpcpb, type ServiceMethod } from "../../src/proto/index.ts";
 import type { Method, StreamCall, UnaryMethod } from "../../src/rpc/index.ts";
+import { silent } from "../server/rig.ts";
 
 test("an answer too large to be held as JSON is refused with advice", async () => {
   let value = Buffer.alloc(900);
@@ -29,6 +30,7 @@ test("an answer too large to be held as JSON is refused with advice", async () =
     },
   };
   const gateway = new Gateway({
+    logger: silent,
     methods: new Map([["/etcdserverpb.KV/Range", range]]),
     clock: createClock(),
     requestBytesMax: 1000,
@@ -57,6 +59,7 @@ test("a long answer becomes JSON in turns, so that others have theirs, and as th
   const answer = rpcpb.encodeRangeResponse(rpcpb.newRangeResponse({ kvs: kvs as never }));
   const range: Method = { kind: "unary", handle: (_request, call) => call.respond(answer) };
   const gateway = new Gateway({
+    logger: silent,
     methods: new Map([["/etcdserverpb.KV/Range", range]]),
     clock: createClock(),
     requestBytesMax: 1000,
@@ -131,6 +134,7 @@ test("unfinished requests are bounded together: the largest ends, small ones go 
   };
   const watch: Method = { kind: "stream", open: () => undefined };
   const gateway = new Gateway({
+    logger: silent,
     methods: new Map<string, Method>([
       ["/etcdserverpb.KV/Range", range],
       ["/etcdserverpb.Watch/Watch", watch],
@@ -180,6 +184,7 @@ test("unfinished requests are bounded together: the largest ends, small ones go 
 /** A gateway for one method, on a loopback port. */
 async function serve(path: string, method: Method, bytesMax: number) {
   const gateway = new Gateway({
+    logger: silent,
     methods: new Map([[`/etcdserverpb.${path}`, method]]),
     clock: createClock(),
     requestBytesMax: 1 << 20,

@@ -10,6 +10,7 @@ import { createClock } from "../../src/io/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import type { Method } from "../../src/rpc/index.ts";
 import { frame, grpcMessage, headerBlock, RawClient, start } from "../rpc/fixture.ts";
+import { silent } from "../server/rig.ts";
 
 const clock = createClock();
 const range: Method = {
@@ -76,6 +77,7 @@ test("the gateway and gRPC share a connection of HTTP/2", async (t) => {
     },
   };
   const gateway = new Gateway({
+    logger: silent,
     methods: new Map(Object.entries(methods)),
     clock,
     requestBytesMax: 10_000,

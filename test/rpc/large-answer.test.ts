@@ -9,6 +9,7 @@ import { createClock } from "../../src/io/index.ts";
 import { type Method, RpcServer } from "../../src/rpc/index.ts";
 import { silent } from "../server/rig.ts";
 import { frame, RawClient, start } from "./fixture.ts";
+import { ends, setting, word } from "./scene.ts";
 
 test("an answer beyond the server's bound fails its call by name; the connection lives on", async () => {
   const answer = (size: number): Method => ({
@@ -51,55 +52,18 @@ test("an answer beyond the server's bound fails its call by name; the connection
 
 const MiB = 1024 * 1024;
 
-test("one answer of any size waits beside others; a second one fails by name, and nobody is cut", async (t) => {
-  const answer = (size: number): Method => ({
-    kind: "unary",
-    handle: (_request, call) => call.respond(Buffer.alloc(size)),
-  });
-  const methods = {
-    "/t.T/Small": answer(1000),
-    "/t.T/Big": answer(5 * MiB),
-    "/t.T/Bigger": answer(6 * MiB),
-  };
-  const limits = { connectionQueueBytes: 2 * MiB, serverQueueBytes: 20 * MiB };
-  const { port, server } = await start(t, methods, { limits });
-  const nothing = Buffer.alloc(0);
-  /** A client that reads no answer before it opens a window. */
-  const reader = () => {
-    const client = new RawClient(t, port);
-    client.send(frame(4, 0, 0, Buffer.from([0, 4, 0, 0, 0, 0])));
-    return client;
-  };
-  const end = (client: RawClient, id: number) =>
-    client.find(
-      `the end of stream ${id}`,
-      (f) => f.type === 1 && f.streamId === id && f.flags === 5,
-    );
-  const open = (client: RawClient, id: number): void => {
-    const window = Buffer.from([0, 0x7f, 0, 0]);
-    client.send(frame(8, 0, id, window));
-  };
-  const first = reader();
-  first.request(1, "/t.T/Small", nothing);
-  first.request(3, "/t.T/Big", nothing);
-  first.request(5, "/t.T/Small", nothing);
-  first.request(7, "/t.T/Big", nothing);
-  const refused = await end(first, 7);
-  assert.match(String(refused.payload), /5242880 bytes .*this connection/);
-  // At the server's limit, only the connection that would hold the most gets an error.
-  for (const other of [reader(), reader()]) other.request(1, "/t.T/Bigger", nothing);
-  await until("they wait", () => server.stats().queuedBytes > 17 * MiB);
-  const last = reader();
-  last.request(1, "/t.T/Bigger", nothing);
-  const late = await end(last, 1);
-  assert.match(String(late.payload), /6291456 bytes .*all clients/);
-  assert.equal(server.stats().connections, 4);
-  for (const id of [0, 1, 3, 5]) open(first, id);
-  await Promise.all([1, 3, 5].map((id) => end(first, id)));
-  assert.equal(first.dataBytes(3), 5 * MiB + 5);
-  // With the first one read there is room for the next.
-  first.request(9, "/t.T/Big", nothing);
-  for (const id of [0, 9]) open(first, id);
-  await end(first, 9);
-  assert.equal(first.dataBytes(9), 5 * MiB + 5);
+test("unread answers above the connection's limit neither close it nor fail its next call", async (t) => {
+  const big: Method = { kind: "unary", handle: (_, call) => call.respond(Buffer.alloc(3 * MiB)) };
+  const limits = { connectionQueueBytes: 2 * MiB };
+  const { port, server } = await start(t, { "/t.T/Big": big }, { limits });
+  const client = new RawClient(t, port);
+  client.send(setting(4, 0));
+  const ids = [1, 3, 5];
+  for (const id of ids) client.request(id, "/t.T/Big", Buffer.alloc(0));
+  await until("they wait", () => server.stats().queuedBytes === 9 * MiB);
+  client.send(setting(4, 4 * MiB), frame(8, 0, 0, word(10 * MiB)));
+  for (const id of ids) {
+    await client.find("the answer", ends(id));
+    assert.equal(client.dataBytes(id), 3 * MiB + 5);
+  }
 });

@@ -12,6 +12,7 @@ import {
   headerBlock,
   RawClient,
   requestFields,
+  silentLogger,
   start,
 } from "./fixture.ts";
 
@@ -97,25 +98,19 @@ test("a shut connection window holds data back and lets statuses through", async
   assert.equal(client.dataBytes(1) + client.dataBytes(3), 2 * 50_005);
 });
 
-test("a client that never reads costs a bounded number of bytes", async (t) => {
-  const big: Method = { kind: "unary", handle: (_, call) => call.respond(Buffer.alloc(100_000)) };
-  const limits = { connectionQueueBytes: 1_000_000 };
-  const { port, server } = await start(t, { "/t.T/Big": big }, { limits });
-  const client = new RawClient(t, port);
-  client.send(setting(4, 0));
-  for (let id = 1; id < 60; id += 2) client.request(id, "/t.T/Big", Buffer.alloc(0));
-  const status = await answered(client, 59);
-  assert(status.payload.includes("too many unread bytes"), status.payload.toString("latin1"));
-  assert.equal(server.stats().connections, 1);
-});
-
 test("a stream that outgrows the connection's queue closes the connection", async (t) => {
   let call: StreamCall | undefined;
   const open = (c: StreamCall): void => {
     call = c;
   };
   const limits = { connectionQueueBytes: 1_000_000 };
-  const { port, server } = await start(t, { "/t.T/S": { kind: "stream", open } }, { limits });
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (msg: string) => void warnings.push(msg) };
+  const { port, server } = await start(
+    t,
+    { "/t.T/S": { kind: "stream", open } },
+    { limits, logger },
+  );
   const client = new RawClient(t, port);
   client.send(setting(4, 0));
   client.request(1, "/t.T/S", Buffer.alloc(0));
@@ -127,6 +122,7 @@ test("a stream that outgrows the connection's queue closes the connection", asyn
   for (let i = 0; i < 20; i++) call!.send(Buffer.alloc(100_000));
   await until("the handler is told", () => reason === "connection");
   assert.equal(server.stats().connections, 0);
+  assert.deepEqual(warnings, ["a client does not read its streams; closed its connection"]);
 });
 
 test("a client that overruns our windows is cut off", async (t) => {

@@ -5,12 +5,22 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { until } from "../../rigs/until.ts";
 import { Status } from "../../src/rpc/index.ts";
-import { clock, frame, grpcMessage, headerBlock, RawClient, requestFields } from "./fixture.ts";
+import {
+  clock,
+  frame,
+  grpcMessage,
+  headerBlock,
+  RawClient,
+  requestFields,
+  silentLogger,
+} from "./fixture.ts";
 import { ErrorCode, ends, open, scene, setting, word } from "./scene.ts";
 
 test("of clients that do not read, the one with the most unread answers is closed", async (t) => {
   const limits = { serverQueueBytes: 8 * 1024 * 1024 };
-  const { attacker, port, server, unharmed } = await scene(t, limits);
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (msg: string) => void warnings.push(msg) };
+  const { attacker, port, server, unharmed } = await scene(t, limits, { logger });
   const modest = new RawClient(t, port);
   for (const client of [attacker, modest]) client.send(setting(4, 0));
   modest.request(1, "/t.T/Big", Buffer.alloc(0));
@@ -18,6 +28,7 @@ test("of clients that do not read, the one with the most unread answers is close
   await until("the one that asks for most is closed", () => attacker.closed);
   assert(server.stats().queuedBytes <= 8 * 1024 * 1024);
   assert.equal(modest.closed, false);
+  assert.match(warnings.join(), /unread answers; closed the connection/);
   modest.send(setting(4, 2 ** 20), frame(8, 0, 0, word(2 ** 20)));
   await modest.find("the other one's answer", ends(1));
   modest.socket.destroy();

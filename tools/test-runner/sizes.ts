@@ -24,6 +24,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   // Slow unit tests.
   ["test/server/replay/kills.test.ts", "all"],
   ["test/api/{archive,digest-page,gateway-bounds,handover,lost-login}.test.ts", "ci"],
+  ["test/api/waiting-reads.test.ts", "ci"],
   ["test/api/{callers/abandon,callers/depth,tenants/space-throttle}.test.ts", "ci"],
   ["test/backup/{archive/expiry,archive/segments,damage-model,download,long-log}.test.ts", "ci"],
   ["test/core/mvcc/{in-turns,key-tree,key-tree.oracle,watch-catch-up}.test.ts", "ci"],
@@ -42,7 +43,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/{compat,auth/walk,corners/watch,gateway/gateway,metrics/names}.test.ts", "ci"],
   ["test/compat/{ctl/etcdctl,ctl/migration,storage/snapshot,storage/wal}.test.ts", "ci"],
   ["test/compat/convert/{certificates,folders,matrix/known}.test.ts", "ci"],
-  ["test/compat/tracing/spans.test.ts", "ci"],
+  ["test/compat/{rpc/lists/quick,tracing/spans}.test.ts", "ci"],
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,older-claims,s3}.test.ts", "ci"],
   ["test/compat/config/file-keys.test.ts", "ci"],

@@ -1,6 +1,6 @@
 // clientv3 ENDPOINT tests a server with etcd's Go client. It prints "ok NAME" or "FAIL NAME: why" for
 // each check. When it prints "RESTART", restart the server on its data and then write a line to the
-// standard input. The exit code is 1 if a check failed.
+// standard input. The exit code is 1 if a check failed. For `clientv3 ENDPOINT lists ...`, see lists.go.
 package main
 
 import (
@@ -52,6 +52,9 @@ var checks = []check{
 
 func main() {
 	endpoint := os.Args[1]
+	if len(os.Args) > 2 && os.Args[2] == "lists" {
+		os.Exit(lists(endpoint, os.Args[3:]))
+	}
 	failed := false
 	for _, ch := range checks {
 		if err := run(ch, endpoint); err != nil {

@@ -3,11 +3,17 @@
  * registerGateway, grpc-gateway v2 runtime (handler.go, errors.go, context.go).
  */
 import type { ServerResponse } from "node:http";
-import type { Clock } from "../../ports/index.ts";
+import type { Clock, Logger } from "../../ports/index.ts";
 import { loadServices, ProtoError, type ServiceMethod } from "../../proto/index.ts";
-import { type Method, Status } from "../../rpc/index.ts";
+import { type Method, Room, type SendReceipt, Status } from "../../rpc/index.ts";
 import { type HttpRequest, type HttpResponse, OpenRequests } from "../http/index.ts";
-import { LocalClient, type LocalFailure, type LocalStream, type Origin } from "../local/index.ts";
+import {
+  LocalClient,
+  type LocalFailure,
+  type LocalReply,
+  type LocalStream,
+  type Origin,
+} from "../local/index.ts";
 import { commonNameOf } from "../v3/access.ts";
 import { ClientMemory, type HeldBytes } from "./client-memory.ts";
 import { JsonSplitter, ValueTooLong } from "./json-splitter.ts";
@@ -28,6 +34,7 @@ import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websoc
 interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** Largest request as protobuf; its JSON may be twice as long. */
   readonly requestBytesMax: number;
   /** Largest response, measured as protobuf, that is converted to JSON. Default 64 MiB. */
@@ -60,6 +67,7 @@ export class Gateway {
   readonly #client: LocalClient;
   readonly #memory: ClientMemory;
   readonly #unread: ClientMemory;
+  readonly #room: Room;
   #routes: Promise<ReadonlyMap<string, ServiceMethod>> | undefined;
 
   constructor(options: GatewayOptions) {
@@ -67,7 +75,10 @@ export class Gateway {
     this.#client = new LocalClient(options.methods, options.clock);
     const bytesMax = options.heldBytesMax ?? heldBytesMax;
     this.#memory = new ClientMemory(bytesMax);
-    this.#unread = new ClientMemory(Math.max(bytesMax, options.answerBytesMax ?? answerBytesMax));
+    const limitBytes = Math.max(bytesMax, options.answerBytesMax ?? answerBytesMax);
+    this.#unread = new ClientMemory(limitBytes);
+    const { clock, logger } = options;
+    this.#room = new Room({ clock, logger, limitBytes, waitingBytesMax: bytesMax });
   }
 
   /** Serves requests below /v3/ and etcd's old /v3beta/. Returns false for other paths. */
@@ -116,21 +127,30 @@ export class Gateway {
       return;
     }
     const origin = this.#origin(request);
-    const cancel = this.#client.unary(method.path, message, origin, (failure, answer) => {
+    const reply: LocalReply = (failure, answer, receipt) => {
       if (failure !== undefined) {
         refuse(response, failure);
         return;
       }
-      this.#respond(method, answer as Uint8Array, response).catch((error: unknown) => {
-        if (response.headersSent) response.destroy();
-        else refuse(response, notJson(error));
-      });
-    });
+      this.#respond(method, answer as Uint8Array, response, receipt)
+        .catch((error: unknown) => {
+          if (response.headersSent) response.destroy();
+          else refuse(response, notJson(error));
+        })
+        .finally(() => receipt?.done());
+    };
+    const outlet = { room: this.#room, disconnect: () => void response.destroy() };
+    const cancel = this.#client.unary(method.path, message, origin, reply, outlet);
     response.on("close", cancel);
   }
 
   /** Sends a unary response. Rejects if it cannot be converted to JSON. */
-  async #respond(method: ServiceMethod, answer: Uint8Array, response: HttpResponse): Promise<void> {
+  async #respond(
+    method: ServiceMethod,
+    answer: Uint8Array,
+    response: HttpResponse,
+    receipt: SendReceipt | undefined,
+  ): Promise<void> {
     const { byteLength } = answer;
     if (byteLength > (this.#options.answerBytesMax ?? answerBytesMax)) {
       refuse(response, tooLong(byteLength));
@@ -150,6 +170,7 @@ export class Gateway {
       // Send the headers with the first piece, so that an earlier failure can set the status.
       if (!response.headersSent) response.writeHead(200, grpcHeaders);
       const isRead = piece === "" || response.write(piece);
+      receipt?.sent(piece.length);
       if (!isRead) await drainedOrClosed(response);
       // The socket may drain within this turn, so always yield.
       await this.#turn();

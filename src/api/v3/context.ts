@@ -20,6 +20,7 @@ import {
 import type { CallAccount, Member, RefusalCause } from "../../server/index.ts";
 import { type Access, openAccount, requireRoot, requireUser } from "./access.ts";
 import { logSlow, sizeOf } from "./slow-requests.ts";
+import { Turn } from "./turn.ts";
 import type { ApiContext } from "./types.ts";
 
 /** A header; `revision` 0 stands for "none", as in the answers of the Cluster service. */
@@ -80,16 +81,12 @@ export function unary<Request>(
     ctx.slowRequestMs ?? Number.POSITIVE_INFINITY,
     ctx.member.options.warningApplyMs ?? Number.POSITIVE_INFINITY,
   );
-  const serve = (
-    bytes: Uint8Array,
-    call: UnaryCall,
-    account: CallAccount,
-    beganMs: number,
-  ): void => {
+  const serve = (bytes: Uint8Array, turn: UnaryTurn, beganMs: number): void => {
+    const { call, account } = turn;
     const request = decodeOrFail(call, decode, bytes, badRequest);
     const key = request && options.keyOf?.(request);
     if (key !== undefined) account.prefix = prefixOf(key, account.client.prefix);
-    account.received(bytes.byteLength);
+    turn.received();
     if (request === undefined) return;
     const { member } = ctx;
     if (member.isLearner && options.onLearner?.(request) !== true) {
@@ -104,11 +101,7 @@ export function unary<Request>(
         const requestBytes = bytes.byteLength;
         logSlow(ctx, { call, user, tookMs, request, requestBytes, error, message, result });
       }
-      if (error !== undefined) fail(call, error);
-      else {
-        account.sent(sizeOf(message));
-        call.respond(message as MessageBytes);
-      }
+      turn.answer(error, message);
     };
     const { access } = options;
     const asked = typeof access === "string" ? access : access(request);
@@ -121,23 +114,84 @@ export function unary<Request>(
   };
   return {
     kind: "unary",
-    handle: (bytes, call) => {
-      const beganMs = ctx.clock.nowMs();
-      const account = openAccount(ctx, call);
-      const size = bytes.byteLength;
-      const entered = (kept: Uint8Array | RefusalCause): void => {
-        try {
-          if (typeof kept === "string") {
-            account.received(size);
-            refuse(ctx, call, kept);
-          } else if (!call.ended) serve(kept, call, account, beganMs);
-        } catch (error) {
-          handlerFailed(ctx.logger, call, error);
-        }
-      };
-      ctx.member.gate.enter(account, bytes, options.isCapped === true, entered, beganMs);
-    },
+    handle: (bytes, call) =>
+      new UnaryTurn(ctx, call, bytes, serve).enter(options.isCapped === true),
   };
+}
+
+type Serve = (bytes: Uint8Array, turn: UnaryTurn, beganMs: number) => void;
+
+/** Takes a unary call to its handler. A read that had to wait goes there again, through all checks. */
+class UnaryTurn extends Turn {
+  readonly call: UnaryCall;
+  readonly account: CallAccount;
+  readonly #ctx: ApiContext;
+  readonly #serve: Serve;
+  #request: Uint8Array;
+  #hasWaited = false;
+
+  constructor(ctx: ApiContext, call: UnaryCall, request: Uint8Array, serve: Serve) {
+    super(call, false);
+    this.call = call;
+    this.account = openAccount(ctx, call);
+    this.account.turn = this;
+    this.#ctx = ctx;
+    this.#request = request;
+    this.#serve = serve;
+  }
+
+  enter(isCapped: boolean): void {
+    const { call } = this;
+    const ctx = this.#ctx;
+    const beganMs = ctx.clock.nowMs();
+    const entered = (kept: Uint8Array | RefusalCause): void => {
+      try {
+        if (typeof kept === "string") {
+          this.received();
+          refuse(ctx, call, kept);
+        } else if (!call.ended) {
+          this.#request = kept;
+          this.#serve(kept, this, beganMs);
+        }
+      } catch (error) {
+        handlerFailed(ctx.logger, call, error);
+      }
+      if (call.ended) this.end();
+    };
+    ctx.member.gate.enter(this.account, this.#request, isCapped, entered, beganMs);
+  }
+
+  /** Counts the request, once. */
+  received(): void {
+    if (!this.#hasWaited) this.account.received(this.#request.byteLength);
+  }
+
+  answer(error: EtcdError | undefined, message: MessageBytes | undefined): void {
+    if (error !== undefined) {
+      this.end();
+      fail(this.call, error);
+      return;
+    }
+    const bytes = sizeOf(message);
+    this.account.sent(bytes);
+    this.call.respond(message as MessageBytes, this.receipt(bytes));
+  }
+
+  protected keep(): number {
+    this.#hasWaited = true;
+    // A view would retain the whole read of the socket.
+    this.#request = new Uint8Array(this.#request);
+    this.call.onCancel = () => this.end();
+    return this.#request.byteLength;
+  }
+
+  protected again(): void {
+    this.enter(false);
+  }
+
+  protected refuse(): void {
+    refuse(this.#ctx, this.call, "RequestQueueFull");
+  }
 }
 
 export function refuse(ctx: ApiContext, call: UnaryCall | StreamCall, cause: RefusalCause): void {

@@ -23,6 +23,7 @@ import { hasChanged, openAccount, permitRead } from "./access.ts";
 import { decodeOrFail, fail, header, openStream, refuse } from "./context.ts";
 import { hideV2 } from "./hide-v2.ts";
 import { LongAnswer, sizeOfKvs } from "./long-answers.ts";
+import { Turn } from "./turn.ts";
 import type { ApiContext } from "./types.ts";
 
 /** Keys in the first piece. The count then doubles or halves to approach max-request-bytes. */
@@ -105,7 +106,8 @@ function check(call: StreamCall, request: rpcpb.RangeRequest): boolean {
   return true;
 }
 
-class Reading {
+/** Each piece waits for its own turn. */
+class Reading extends Turn {
   readonly #ctx: ApiContext;
   readonly #call: StreamCall;
   readonly #account: CallAccount;
@@ -136,6 +138,8 @@ class Reading {
     release: () => void,
     who: AuthInfo | undefined,
   ) {
+    super(call, true);
+    account.turn = this;
     this.#ctx = ctx;
     this.#call = call;
     this.#account = account;
@@ -148,6 +152,7 @@ class Reading {
 
   stop(): void {
     this.#stopped = true;
+    this.end();
   }
 
   /** Reads one piece and sends it, if nothing is under way. */
@@ -157,6 +162,18 @@ class Reading {
     const hit = this.#ctx.member.faults.hit("beforeRangeStreamChunk");
     if (typeof hit === "object") void hit.then(() => this.#read());
     else this.#read();
+  }
+
+  protected keep(): number {
+    return this.#rest.key.byteLength + this.#rest.rangeEnd.byteLength;
+  }
+
+  protected again(): void {
+    this.#read();
+  }
+
+  protected refuse(): void {
+    this.#fail(this.#ctx.member.measures.refusals.refuse("RequestQueueFull"));
   }
 
   #read(): void {
@@ -214,7 +231,7 @@ class Reading {
     const last = decodeKeyValue(kvs.at(-1) as Uint8Array).key;
     this.#rest = { ...this.#rest, key: Buffer.concat([last, Uint8Array.of(0)]) };
     this.#account.sent(bytes);
-    const writable = this.#call.send(pieceOf(kvs));
+    const writable = this.#call.send(pieceOf(kvs), this.receipt(bytes));
     if (writable) this.#ctx.clock.soon(() => this.next());
   }
 
@@ -227,13 +244,13 @@ class Reading {
     this.#stopped = true;
     const message = rpcpb.encodeEncodedRangeStreamResponse({ rangeResponse });
     this.#account.sent(message.byteLength);
-    this.#call.send(message);
+    this.#call.send(message, this.receipt(message.byteLength));
     this.#release();
     this.#call.end();
   }
 
   #fail(error: unknown): void {
-    this.#stopped = true;
+    this.stop();
     this.#release();
     fail(this.#call, error);
   }

@@ -188,7 +188,7 @@ export class ClientThreads {
     const number = this.#numberOf(place);
     let thread: ClientThread;
     try {
-      thread = new ClientThread(this.#options, this.#usage, 2 * number - 1, {
+      thread = new ClientThread(this.#options, this.rpc.room, this.#usage, 2 * number - 1, {
         connectionClosed: () => place.connections--,
         ended: (error) => this.#threadEnded(place, error),
       });

@@ -6,6 +6,7 @@ import type { Worker, WorkerOptions } from "node:worker_threads";
 import type { Clock, Logger } from "../../ports/index.ts";
 import {
   Dispatcher,
+  type Room,
   type RpcLimits,
   type RpcServerOptions,
   type ServerStats,
@@ -63,7 +64,7 @@ export class ClientThread {
   #hasEnded = false;
 
   /** The thread takes two rows of the usage table, from `row` on. Throws if the system refuses a thread. */
-  constructor(serving: Serving, usage: Int32Array, row: number, events: ThreadEvents) {
+  constructor(serving: Serving, room: Room, usage: Int32Array, row: number, events: ThreadEvents) {
     this.#serving = serving;
     this.#events = events;
     const { limits } = serving;
@@ -89,6 +90,7 @@ export class ClientThread {
     this.#worker = worker;
     this.#dispatcher = new Dispatcher({
       ...serving,
+      room,
       share: new Share(usage, row + 1, limits),
       post: (batch) => worker.postMessage(batch, [batch]),
       onSocket: (socket, tag) => serving.onSocket(socket, tag === plainOnMixedPort),

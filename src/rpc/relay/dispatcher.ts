@@ -7,10 +7,12 @@ import { remoteHostPort } from "../../lib/network/remote-address.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { RpcLimits } from "../server/limits.ts";
 import { Fields } from "../server/request-head.ts";
+import type { Room } from "../server/room.ts";
 import type { Share } from "../server/share.ts";
 import type { StatusCode } from "../status.ts";
 import type { CancelReason, Method, RemoteEnd, RpcServerOptions } from "../types.ts";
 import { joined, jsonOf, Link, type LinkOptions, type Payload } from "./link.ts";
+import { Receipts } from "./receipts.ts";
 import {
   cancelReasons,
   Down,
@@ -30,6 +32,8 @@ interface DispatcherOptions
   readonly limits: RpcLimits;
   /** Counts what waits on this side of the link against the limits of the process. */
   readonly share?: Share;
+  /** The room that the calls of all threads share. */
+  readonly room?: Room;
   /** Gets a stand-in for each connection, which has its address and certificate and closes with it. */
   onSocket(socket: Socket, tag: number): void;
   onNote(note: unknown): void;
@@ -70,6 +74,9 @@ export class Dispatcher {
       logger: options.logger,
       ledger: { calls: 0, queuedBytes: 0, heldBytes: 0 },
       limits: { ...options.limits },
+      answerBytesMax: options.limits.serverQueueBytes,
+      room: options.room,
+      receipts: new Receipts(),
     };
   }
 
@@ -92,6 +99,7 @@ export class Dispatcher {
     for (const call of this.#home.calls.values()) call.cancel("connection");
     for (const socket of this.#sockets.values()) socket.destroy();
     this.#sockets.clear();
+    this.#home.receipts.close();
     this.#options.share?.clear();
   }
 
@@ -103,6 +111,7 @@ export class Dispatcher {
     else if (kind === Up.open) this.#open(id, code, value);
     else if (kind === Up.halfClose) calls.get(id)?.receive(undefined);
     else if (kind === Up.credit) calls.get(id)?.credit(value);
+    else if (kind === Up.receipt) this.#home.receipts.report(id, value, code === 1);
     else if (kind === Up.cancel) calls.get(id)?.cancel(cancelReasons[code] as CancelReason);
     else if (kind === Up.head) this.#heads[id] = this.#known(jsonOf(payload));
     else if (kind === Up.tunnel) this.#tunnel(id, value);
@@ -170,6 +179,7 @@ export class Dispatcher {
     const peer = socket && this.#peers.get(socket);
     assert(peer !== undefined, "a call begins between the two records of its connection");
     return {
+      connection,
       path,
       authority,
       peer,

@@ -5,6 +5,7 @@ import type { TLSSocket } from "node:tls";
 import { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock } from "../../ports/index.ts";
 import { detached } from "../server/inbox.ts";
+import type { SendReceipt } from "../server/room.ts";
 import { queuedLength } from "../server/send-queue.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {
@@ -25,10 +26,12 @@ import {
   type Payload,
   recordCost,
 } from "./link.ts";
+import { RelayedReceipt } from "./receipts.ts";
 import {
   cancelReasons,
   creditPart,
   Down,
+  idsMax,
   type MethodShape,
   type RelayedHead,
   requestWindow,
@@ -41,8 +44,6 @@ import { type Pipe, SocketPipe } from "./socket-pipe.ts";
 /** Heads that the main thread remembers. Slot 0 is for a head that is too large to keep. */
 const headSlots = 4096;
 const keptHeadBytes = 4096;
-/** Ids stay small integers for V8. */
-const idsMax = 2 ** 30;
 
 interface ForwarderOptions extends LinkOptions {
   readonly clock: Clock;
@@ -79,7 +80,7 @@ export class Forwarder {
   #lastSlot = 0;
   #lastCall = 0;
   #lastConnection = 0;
-  readonly #connectionIds = new Set<number>();
+  readonly #sockets = new Map<number, Socket>();
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
@@ -102,13 +103,13 @@ export class Forwarder {
   /** Announces a connection. Call it before the server gets the socket. `tag` goes to `onSocket`. */
   connected(socket: Socket | TLSSocket, tag: number): void {
     do this.#lastConnection = (this.#lastConnection % idsMax) + 1;
-    while (this.#connectionIds.has(this.#lastConnection));
+    while (this.#sockets.has(this.#lastConnection));
     const id = this.#lastConnection;
-    this.#connectionIds.add(id);
+    this.#sockets.set(id, socket);
     this.#connections.set(socket, id);
     this.link.send(Up.connected, tag, id, 0, Buffer.from(JSON.stringify(factsOf(socket))));
     socket.once("close", () => {
-      this.#connectionIds.delete(id);
+      this.#sockets.delete(id);
       this.link.send(Up.disconnected, 0, id, 0, noBytes);
     });
   }
@@ -213,7 +214,8 @@ export class Forwarder {
     const call = this.#calls.get(id);
     if (kind === Down.respond) {
       this.#calls.delete(id);
-      if (call !== undefined) (call as UnaryCall).respond(toQueue(payload, call));
+      if (call === undefined) this.#receipt(value)?.done();
+      else (call as UnaryCall).respond(toQueue(payload, call), this.#receipt(value));
     } else if (kind === Down.finish) {
       this.#calls.delete(id);
       this.#flows.delete(id);
@@ -222,17 +224,23 @@ export class Forwarder {
     } else if (kind === Down.header) call?.setHeader(...jsonOf<[string, string]>(payload));
     else if (kind === Down.trailer) call?.setTrailer(...jsonOf<[string, string]>(payload));
     else if (kind === Down.sendHeaders) (call as StreamCall | undefined)?.sendHeaders();
+    else if (kind === Down.disconnect) this.#sockets.get(id)?.destroy();
     else {
       const flow = this.#flows.get(id);
       if (flow !== undefined) this.#flowRecord(kind, id, flow, value, payload);
+      else if (kind === Down.message) this.#receipt(value)?.done();
     }
+  }
+
+  #receipt(number: number): SendReceipt | undefined {
+    return number === 0 ? undefined : new RelayedReceipt(this.link, number);
   }
 
   #flowRecord(kind: number, id: number, flow: Flow, value: number, payload: Payload): void {
     const { pipe, page } = flow;
     if (kind === Down.message) {
       flow.owed += queuedLength(payload);
-      const hasRoom = pipe.send(toQueue(payload, pipe));
+      const hasRoom = pipe.send(toQueue(payload, pipe), this.#receipt(value));
       if (hasRoom && flow.owed >= flow.creditStep) this.#credit(id, flow);
     } else if (kind === Down.credit) {
       flow.untaken -= value;

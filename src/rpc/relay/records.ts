@@ -26,10 +26,13 @@ export const Up = {
   handled: 11,
   /** JSON for the link's owner. */
   note: 12,
+  /** id: a receipt. value: bytes that the client has taken. code: 1 if the receipt is done. */
+  receipt: 13,
 } as const;
 
 /** From the main thread. `id` names a call. */
 export const Down = {
+  /** value: the number of its receipt, or 0. The same holds for `message`. */
   respond: 1,
   /** code: the status. Payload: its text. */
   finish: 2,
@@ -47,6 +50,8 @@ export const Down = {
   /** value: the cost of messages that the handler has taken. */
   credit: 10,
   note: 11,
+  /** id: the connection to close. */
+  disconnect: 12,
 } as const;
 
 export const cancelReasons: readonly CancelReason[] = ["cancelled", "deadline", "connection"];
@@ -93,3 +98,5 @@ export const responseWindow = (limits: Pick<RpcLimits, "streamQueueBytes">): num
   limits.streamQueueBytes / 2;
 /** Credit is returned in steps of this part of a window. */
 export const creditPart = 4;
+/** Ids stay small integers for V8. */
+export const idsMax: number = 2 ** 30;

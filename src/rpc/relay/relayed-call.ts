@@ -4,8 +4,9 @@ import { AssertionError } from "../../lib/assert.ts";
 import { messageOf, stackOf } from "../../lib/caught.ts";
 import type { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { type Ledger, largeAnswerBytes, lessAdvice } from "../server/account.ts";
+import { type Ledger, tooLargeText } from "../server/account.ts";
 import { detached } from "../server/inbox.ts";
+import type { Room, SendReceipt } from "../server/room.ts";
 import { queuedLength } from "../server/send-queue.ts";
 import type { SharedLimits } from "../server/share.ts";
 import { Status, type StatusCode } from "../status.ts";
@@ -18,6 +19,7 @@ import type {
   UnaryCall,
 } from "../types.ts";
 import { type Link, noBytes, recordCost } from "./link.ts";
+import type { Receipts } from "./receipts.ts";
 import { creditPart, Down, requestWindow } from "./records.ts";
 
 /** What all calls of one link share. */
@@ -29,9 +31,14 @@ export interface CallHome {
   /** `heldBytes` counts the requests that wait for a handler. */
   readonly ledger: Ledger;
   readonly limits: SharedLimits;
+  /** The whole limit on unsent bytes. It also bounds what waits for the link. */
+  readonly answerBytesMax: number;
+  readonly room: Room | undefined;
+  readonly receipts: Receipts;
 }
 
 export interface CallHead {
+  readonly connection: number;
   readonly path: string;
   readonly authority: string;
   readonly peer: RemoteEnd;
@@ -84,6 +91,10 @@ export class RelayedCall implements UnaryCall, StreamCall {
     return this.#head.metadata;
   }
 
+  get room(): Room | undefined {
+    return this.#home.room;
+  }
+
   get writable(): boolean {
     return !this.ended && this.queuedBytes < this.#window;
   }
@@ -114,19 +125,22 @@ export class RelayedCall implements UnaryCall, StreamCall {
     this.tell(Down.trailer, [name, value]);
   }
 
-  respond(message: MessageBytes): void {
-    if (this.ended) return;
-    const { link, limits } = this.#home;
+  respond(message: MessageBytes, receipt?: SendReceipt): void {
+    const { link, answerBytesMax, receipts } = this.#home;
     const bytes = queuedLength(message);
-    const waiting = link.waitingBytes;
-    if ((waiting > 0 || bytes >= largeAnswerBytes) && waiting + bytes > limits.serverQueueBytes) {
-      const limit = `the server's limit for unread answers (${limits.serverQueueBytes})`;
-      const problem = `the answer of ${bytes} bytes exceeds ${limit}`;
-      this.fail(Status.resourceExhausted, `${problem}: try again, or ${lessAdvice}`);
+    if (link.waitingBytes + bytes > answerBytesMax) {
+      this.fail(Status.resourceExhausted, tooLargeText(bytes, answerBytesMax));
+    }
+    if (this.ended) {
+      receipt?.done();
       return;
     }
     this.#release();
-    link.send(Down.respond, 0, this.#id, 0, message);
+    link.send(Down.respond, 0, this.#id, receipts.add(receipt), message);
+  }
+
+  disconnect(): void {
+    this.#home.link.send(Down.disconnect, 0, this.#head.connection, 0, noBytes);
   }
 
   fail(code: StatusCode, message: string): void {
@@ -135,10 +149,13 @@ export class RelayedCall implements UnaryCall, StreamCall {
     this.#home.link.send(Down.finish, code, this.#id, 0, Buffer.from(message));
   }
 
-  send(message: MessageBytes): boolean {
-    if (this.ended) return false;
+  send(message: MessageBytes, receipt?: SendReceipt): boolean {
+    if (this.ended) {
+      receipt?.done();
+      return false;
+    }
     this.queuedBytes += queuedLength(message);
-    this.#home.link.send(Down.message, 0, this.#id, 0, message);
+    this.#home.link.send(Down.message, 0, this.#id, this.#home.receipts.add(receipt), message);
     if (this.queuedBytes < this.#window) return true;
     this.#isDrainOwed = true;
     return false;

@@ -15,20 +15,19 @@ export interface Ledger {
   heldBytes: number;
 }
 
-/** Smaller responses are queued without a call to `refusal`. */
-export const largeAnswerBytes: number = 1024 * 1024;
-export const lessAdvice = "ask for less (limit), or for a stream (RangeStream)";
+/** Why an answer cannot be sent, however fast its client reads. */
+export const tooLargeText = (bytes: number, limit: number): string =>
+  `the answer of ${bytes} bytes exceeds the server's limit for unread answers (${limit}): ask for less (limit), or for a stream (RangeStream)`;
 
 /** The connection whose bytes are counted. */
 interface AccountOwner {
   readonly limits: RpcLimits;
-  readonly server: { relieve(): void; mostQueued(): number };
+  readonly server: { relieve(): void };
   overdrawn(): void;
 }
 
 interface CountedCall {
   readonly closed: boolean;
-  readonly queuedBytes: number;
   readonly pendingBytes: number;
   heldBytes: number;
 }
@@ -41,8 +40,8 @@ export class Account {
   readonly #connection: AccountOwner;
   readonly #ledger: Ledger;
   #left = false;
-  /** The one response that is exempt from the connection's limit. See `refusal`. */
-  #large: CountedCall | undefined;
+  /** The part of `queuedBytes` that is not a unary answer. Those are limited by the room. */
+  #streamBytes = 0;
 
   constructor(connection: AccountOwner, ledger: Ledger) {
     this.#connection = connection;
@@ -50,44 +49,17 @@ export class Account {
   }
 
   /** Adds to the count of unsent bytes. `bytes` may be negative. */
-  queued(bytes: number): void {
+  queued(bytes: number, isUnary = false): void {
     this.queuedBytes += bytes;
+    if (!isUnary) this.#streamBytes += bytes;
     if (this.#left) return;
     this.#ledger.queuedBytes += bytes;
     if (bytes <= 0) return;
     const { connectionQueueBytes, serverQueueBytes } = this.#connection.limits;
-    // The connection's limit does not apply while only one response is queued.
-    const alone = this.queuedBytes === bytes;
-    if (!alone && this.isBeyond(connectionQueueBytes)) this.#connection.overdrawn();
+    // The connection's limit does not apply while only one message is queued.
+    const isOver = this.#streamBytes > connectionQueueBytes && this.#streamBytes !== bytes;
+    if (isOver && !isUnary) this.#connection.overdrawn();
     else if (this.#ledger.queuedBytes > serverQueueBytes) this.#connection.server.relieve();
-  }
-
-  /** Whether more than `bytes` are queued, not counting the exempt response. */
-  isBeyond(bytes: number): boolean {
-    if (this.queuedBytes <= bytes) return false;
-    return this.queuedBytes - (this.#large?.queuedBytes ?? 0) > bytes;
-  }
-
-  /**
-   * Returns why a large response cannot be queued, or undefined if it can. One response per
-   * connection is exempt from the connection's limit, but not from the server's.
-   */
-  refusal(call: CountedCall, bytes: number): string | undefined {
-    const { connectionQueueBytes, serverQueueBytes } = this.#connection.limits;
-    const answer = `the answer of ${bytes} bytes`;
-    if (bytes > serverQueueBytes) {
-      return `${answer} exceeds the server's limit for unread answers (${serverQueueBytes}): ${lessAdvice}`;
-    }
-    const isTooMuch = this.#ledger.queuedBytes + bytes > serverQueueBytes;
-    if (isTooMuch && this.queuedBytes + bytes >= this.#connection.server.mostQueued()) {
-      return `${answer} does not fit beside the unread answers of all clients (${this.#ledger.queuedBytes} of ${serverQueueBytes}): try again, or ${lessAdvice}`;
-    }
-    if (!this.isBeyond(connectionQueueBytes - bytes)) return undefined;
-    if ((this.#large?.queuedBytes ?? 0) === 0) {
-      this.#large = call;
-      return undefined;
-    }
-    return `${answer} does not fit beside this connection's unread answers (${this.queuedBytes}): read them first, or ${lessAdvice}`;
   }
 
   /** Recounts a call's received bytes. Returns false if the connection is over its limit. */
@@ -104,7 +76,6 @@ export class Account {
   /** Removes a closed connection's bytes from the server's totals. */
   leave(): void {
     if (this.#left) return;
-    this.#large = undefined;
     this.#left = true;
     this.#ledger.queuedBytes -= this.queuedBytes;
     this.#ledger.heldBytes -= this.heldBytes;

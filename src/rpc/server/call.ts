@@ -13,10 +13,11 @@ import type {
   StreamCall,
   UnaryCall,
 } from "../types.ts";
-import { type Account, largeAnswerBytes } from "./account.ts";
+import { type Account, tooLargeText } from "./account.ts";
 import { Inbox } from "./inbox.ts";
 import type { MethodEntry } from "./method-table.ts";
 import type { RequestHead } from "./request-head.ts";
+import type { Room, SendReceipt } from "./room.ts";
 import { queuedLength, SendQueue } from "./send-queue.ts";
 import type { WheelEntry } from "./timer-wheel.ts";
 
@@ -25,6 +26,8 @@ export interface CallOwner {
   readonly server: {
     bytesReceived: number;
     bytesSent: number;
+    readonly room: Room;
+    readonly answerBytesMax: number;
     readonly goAwayAfter: readonly string[] | undefined;
   };
   readonly peer: RemoteEnd;
@@ -39,6 +42,7 @@ export interface CallOwner {
   ended(call: ServerCall, code: StatusCode): void;
   reset(call: ServerCall): void;
   drain(): void;
+  drop(): void;
   handlerFailed(call: ServerCall, error: unknown): void;
 }
 
@@ -85,6 +89,8 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   readonly #connection: CallOwner;
   readonly #queue = new SendQueue();
+  readonly #isUnary: boolean;
+  #receipt: SendReceipt | undefined = undefined;
   #ended = false;
   /** Exists only for streams and for requests that span several frames. */
   #inbox: Inbox | undefined = undefined;
@@ -104,6 +110,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     this.id = id;
     this.head = head;
     this.entry = entry;
+    this.#isUnary = entry.method.kind === "unary";
     this.startMs = nowMs;
     this.deadlineMs = nowMs + head.timeoutMs;
     this.sendWindow = sendWindow;
@@ -134,6 +141,10 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   get isBlocked(): boolean {
     return this.#queue.left >= this.sendWindow || this.#connection.isBlocked;
+  }
+
+  get room(): Room {
+    return this.#connection.server.room;
   }
 
   get queuedBytes(): number {
@@ -168,16 +179,17 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     this.trailers = withField(this.trailers, name, value);
   }
 
-  respond(message: MessageBytes): void {
-    if (this.#ended) return;
+  respond(message: MessageBytes, receipt?: SendReceipt): void {
     const bytes = queuedLength(message);
-    const refusal =
-      bytes < largeAnswerBytes ? undefined : this.#connection.account.refusal(this, bytes);
-    if (refusal !== undefined) {
-      this.#finish(Status.resourceExhausted, refusal);
+    const { answerBytesMax } = this.#connection.server;
+    if (bytes > answerBytesMax) {
+      this.fail(Status.resourceExhausted, tooLargeText(bytes, answerBytesMax));
+    }
+    if (this.#ended) {
+      receipt?.done();
       return;
     }
-    this.#enqueue(message);
+    this.#enqueue(message, bytes, receipt);
     this.#finish(Status.ok, "");
   }
 
@@ -192,9 +204,16 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     this.#connection.drain();
   }
 
-  send(message: MessageBytes): boolean {
-    if (this.#ended) return false;
-    this.#enqueue(message);
+  disconnect(): void {
+    this.#connection.drop();
+  }
+
+  send(message: MessageBytes, receipt?: SendReceipt): boolean {
+    if (this.#ended) {
+      receipt?.done();
+      return false;
+    }
+    this.#enqueue(message, queuedLength(message), receipt);
     this.#connection.wake(this);
     if (this.#queue.bytes < this.#connection.streamQueueBytes) return true;
     this.drainOwed = true;
@@ -285,7 +304,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     if (this.#ended) return;
     if (this.#refusal !== undefined) {
       this.#queue.push(this.#refusal, this.#refusal.length);
-      this.#connection.account.queued(this.#refusal.length);
+      this.#connection.account.queued(this.#refusal.length, this.#isUnary);
       this.#finish(Status.internal, "");
       return;
     }
@@ -373,7 +392,10 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   /** Writes the next `n` <= leftBytes bytes. */
   writeNext(w: FrameWriter, n: number): void {
-    this.#connection.account.queued(-this.#queue.write(w, n));
+    this.#connection.account.queued(-this.#queue.write(w, n), this.#isUnary);
+    if (this.#receipt === undefined) return;
+    this.#receipt.sent(n);
+    if (this.#queue.left === 0) this.#replaceReceipt(undefined);
   }
 
   /** Calls `onDrain` if it is owed and the queue has fallen to half of its limit. */
@@ -393,8 +415,8 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   #newInbox(): Inbox {
     const gzip = this.head.gzip ? this.#connection.gzip : undefined;
-    const isUnary = this.entry.method.kind === "unary";
-    return new Inbox(this, isUnary, new MessageReader(this.#connection.receiveMessageBytes, gzip));
+    const reader = new MessageReader(this.#connection.receiveMessageBytes, gzip);
+    return new Inbox(this, this.#isUnary, reader);
   }
 
   #handle(request: Uint8Array): void {
@@ -407,8 +429,9 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     }
   }
 
-  #enqueue(message: MessageBytes): void {
-    let bytes = queuedLength(message);
+  #enqueue(message: MessageBytes, length: number, receipt: SendReceipt | undefined): void {
+    let bytes = length;
+    if (receipt !== undefined) this.#replaceReceipt(receipt);
     if (!this.isPage) {
       this.entry.messagesSent++;
       this.#connection.server.bytesSent += bytes;
@@ -420,7 +443,13 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     } else {
       this.#queue.push(message, bytes);
     }
-    this.#connection.account.queued(bytes);
+    this.#connection.account.queued(bytes, this.#isUnary);
+  }
+
+  #replaceReceipt(receipt: SendReceipt | undefined): void {
+    this.#receipt?.done();
+    this.#receipt = receipt;
+    receipt?.sent(0);
   }
 
   #finish(code: StatusCode, message: string): void {
@@ -441,8 +470,9 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   }
 
   #dropQueue(): void {
-    this.#connection.account.queued(-this.#queue.bytes);
+    this.#connection.account.queued(-this.#queue.bytes, this.#isUnary);
     this.#queue.clear();
+    this.#replaceReceipt(undefined);
   }
 
   #notifyCancelled(reason: CancelReason): void {

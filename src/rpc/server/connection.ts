@@ -24,6 +24,7 @@ import { Outbox } from "./outbox.ts";
 import { PingAnswers } from "./ping-answers.ts";
 import { PingPolicy } from "./ping-policy.ts";
 import type { RequestHead } from "./request-head.ts";
+import type { Room } from "./room.ts";
 import { StreamTable } from "./stream-table.ts";
 import type { TimerWheel } from "./timer-wheel.ts";
 
@@ -55,6 +56,8 @@ interface ConnectionOwner {
   readonly writer: FrameWriter;
   readonly gzip: Gzip;
   readonly ledger: Ledger;
+  readonly room: Room;
+  readonly answerBytesMax: number;
   readonly clientVersions: ClientVersions;
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
@@ -69,7 +72,6 @@ interface ConnectionOwner {
   closed(connection: Connection): void;
   relieve(): void;
   makeRoom(connection: Connection): boolean;
-  mostQueued(): number;
 }
 
 export class Connection implements FrameTarget, CallOwner {
@@ -216,8 +218,15 @@ export class Connection implements FrameTarget, CallOwner {
     for (const { id } of newest.slice(0, calls)) this.resetStream(id, ErrorCode.enhanceYourCalm);
   }
 
-  /** Closes the connection because it holds too many unsent bytes. */
+  /** Closes the connection because its streams hold too many unsent bytes. */
   overdrawn(): void {
+    const fields = { "remote-addr": this.peer.address, bytes: this.account.queuedBytes };
+    this.server.logger.warn("a client does not read its streams; closed its connection", fields);
+    this.drop();
+  }
+
+  /** Closes the connection. Its bytes stop counting at once. */
+  drop(): void {
     this.account.leave();
     this.close();
   }
@@ -298,8 +307,6 @@ export class Connection implements FrameTarget, CallOwner {
       call.fail(head.refusal.code, head.refusal.message);
     } else if (head.method === undefined) {
       call.fail(Status.unimplemented, unknownMethodMessage(head.path, this.server.methods));
-    } else if (this.account.isBeyond(this.limits.connectionQueueBytes / 2)) {
-      call.fail(Status.resourceExhausted, "too many unread bytes on this connection");
     } else {
       this.server.clientVersions.count(entry.method.kind === "unary", head.metadata);
       if (call.deadlineMs !== Number.POSITIVE_INFINITY) this.server.deadlines.add(call);

@@ -14,7 +14,7 @@ export interface RpcLimits {
   /** `StreamCall.writable` turns false at this many queued bytes. */
   readonly streamQueueBytes: number;
   /**
-   * A connection with more unsent bytes is closed (its client does not read), and so is one with more
+   * A connection whose streams have more unsent bytes is closed, and so is one with more
    * bytes of requests that no handler has taken.
    */
   readonly connectionQueueBytes: number;

@@ -20,6 +20,7 @@ import {
   methodEntry,
   unknownMethodEntry,
 } from "./method-table.ts";
+import { Room } from "./room.ts";
 import type { Share } from "./share.ts";
 import { sniff } from "./sniff.ts";
 import { TimerWheel } from "./timer-wheel.ts";
@@ -49,6 +50,9 @@ export class RpcServer {
   readonly writer: FrameWriter = new FrameWriter();
   readonly gzip: Gzip;
   readonly ledger: Ledger = { calls: 0, queuedBytes: 0, heldBytes: 0 };
+  readonly room: Room;
+  /** The whole limit on unsent bytes. `limits` has only what other threads leave of it. */
+  readonly answerBytesMax: number;
   readonly clientVersions: ClientVersions = new ClientVersions();
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
@@ -86,6 +90,13 @@ export class RpcServer {
     this.limits = { ...defaultLimits, ...options.limits };
     this.clock = options.clock;
     this.logger = options.logger;
+    this.answerBytesMax = this.limits.serverQueueBytes;
+    this.room = new Room({
+      clock: this.clock,
+      logger: this.logger,
+      limitBytes: this.answerBytesMax,
+      waitingBytesMax: this.limits.serverHeldBytes,
+    });
     this.deadlines = new TimerWheel(options.clock);
     this.gzip = new Gzip(options.clock);
     this.onHandled = options.onHandled;
@@ -155,7 +166,6 @@ export class RpcServer {
   /** Learns what the other servers leave of the shared limits, and gives up what exceeds that. */
   rebalance(): void {
     if (this.#share === undefined) return;
-    this.#share.update(this.ledger, this.limits);
     this.relieve();
     const excess = this.ledger.calls - this.limits.calls;
     if (excess > 0) this.#largest(({ streams }) => streams.size)?.shed(excess);
@@ -284,6 +294,8 @@ export class RpcServer {
 
   /** If a server-wide memory limit is exceeded, closes the connection that holds the most. */
   relieve(): void {
+    // The other threads may have sent much since this one last looked.
+    this.#share?.update(this.ledger, this.limits);
     const { serverHeldBytes, serverQueueBytes } = this.limits;
     if (this.ledger.heldBytes > serverHeldBytes) {
       const most = this.#largest((connection) => connection.account.heldBytes);
@@ -293,7 +305,7 @@ export class RpcServer {
     if (this.ledger.queuedBytes > serverQueueBytes) {
       const most = this.#largest((connection) => connection.account.queuedBytes);
       this.#warnOf("unread answers", most, most?.account.queuedBytes);
-      most?.overdrawn();
+      most?.drop();
     }
   }
 
@@ -318,11 +330,6 @@ export class RpcServer {
     }
     most.shed(calls);
     return true;
-  }
-
-  /** The largest number of unsent bytes on any connection. */
-  mostQueued(): number {
-    return this.#largest(({ account }) => account.queuedBytes)?.account.queuedBytes ?? 0;
   }
 
   #largest(bytesOf: (connection: Connection) => number): Connection | undefined {

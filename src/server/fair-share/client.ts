@@ -84,11 +84,21 @@ export interface Meter {
   spend(bytes: number, busyMs: number): void;
 }
 
+/** Decides when a read may build its answer. */
+export interface AnswerTurn {
+  /**
+   * `bytes` is undefined before a long read. After false, the read must end without a reply, and its
+   * caller asks again later.
+   */
+  admits(bytes: number | undefined): boolean;
+}
+
 /** Counts what one call takes. As a `Caller`, it also tells the server whose share to use. */
 export class CallAccount implements Caller {
   readonly client: Client;
   prefix = "";
   meter: Meter | undefined;
+  turn: AnswerTurn | undefined;
   #bytes = 0;
   #keys = 0;
   readonly #call: Caller;

@@ -1,6 +1,7 @@
 /**
  * Runs a read (src/server/kv/DESIGN.md#reads). The read waits for its read index and for any restore,
- * and runs again if values had to be fetched. A long read takes several turns.
+ * and runs again if values had to be fetched. A long read takes several turns. A read that its
+ * caller's `AnswerTurn` does not admit gets no reply.
  */
 import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../../core/mvcc/index.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -17,7 +18,7 @@ import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 
 /** A read's immediate outcome, or a generator that continues it in later turns. */
-type Attempt<T> = Outcome<T> | InTurns<T | MvccError>;
+type Attempt<T> = Outcome<T> | InTurns<T | MvccError> | "notAdmitted";
 
 interface ReadTurnsOptions {
   readonly state: StateMachine;
@@ -126,6 +127,7 @@ class Reading<T extends OpResult> {
       return;
     }
     const outcome = this.#begin();
+    if (outcome === "notAdmitted") return;
     if ("next" in outcome) {
       const { backend } = this.#state;
       this.#turns.slice(this.#account, () => this.#goOn(outcome, backend), false);
@@ -177,6 +179,18 @@ class Reading<T extends OpResult> {
   #end(result: T | MvccError): void {
     this.#rows.release();
     if (result.kind === "error") this.#reply(etcdError(result.code));
-    else this.#reply(undefined, result);
+    else if (this.#account?.turn?.admits(bytesOf(result)) !== false) this.#reply(undefined, result);
   }
+}
+
+/** At most what the tag and the length of a key-value take, and a response without key-values. */
+const kvHeadBytes = 5;
+const responseBytes = 64;
+
+/** About the size of a read's answer. */
+function bytesOf(result: OpResult): number {
+  let bytes = responseBytes;
+  if (result.kind === "range") for (const kv of result.kvs) bytes += kvHeadBytes + kv.length;
+  else if (result.kind === "txn") for (const part of result.responses) bytes += bytesOf(part);
+  return bytes;
 }

@@ -29,6 +29,8 @@ import { SnapshotHash } from "./snapshot-hash.ts";
 
 /** Only a read of more keys names itself to the turn meter, which reads the clock. */
 const namedKeys = 100;
+/** A long read that returns at most this many keys begins without a turn, because its answer may be small. */
+const fewKeys = 100;
 
 /** A snapshot for Maintenance.Snapshot. The caller must release it. */
 export interface SnapshotSource {
@@ -133,7 +135,9 @@ export class Reads {
       if (visits > namedKeys) measures.turns?.doing("range");
       const isShort = visits <= keysOfTurn;
       const outcome = isShort ? kv.ifSmall(() => kv.range(request)) : undefined;
-      return outcome ?? kv.rangeInTurns(request, keysOfTurn);
+      if (outcome !== undefined) return outcome;
+      const returnsFew = request.countOnly || (request.limit > 0 && request.limit <= fewKeys);
+      return returnsFew || mayBegin(caller) ? kv.rangeInTurns(request, keysOfTurn) : "notAdmitted";
     });
   }
 
@@ -159,7 +163,7 @@ export class Reads {
       visits = kv.visits({ txn: request });
       if (visits > namedKeys) this.#deps.measures.turns?.doing("range");
       const outcome = visits <= keysOfTurn ? kv.ifSmall(() => kv.txn(request)) : undefined;
-      return outcome ?? kv.readInTurns(request, keysOfTurn);
+      return outcome ?? (mayBegin(caller) ? kv.readInTurns(request, keysOfTurn) : "notAdmitted");
     });
   }
 
@@ -287,6 +291,9 @@ export class Reads {
     return new Promise((resolve) => this.#state.whenWhole(resolve));
   }
 }
+
+const mayBegin = (caller: Caller | undefined): boolean =>
+  accountOf(caller)?.turn?.admits(undefined) !== false;
 
 function throwIfLeft(caller: Caller | undefined): void {
   if (caller?.ended) throw new EtcdError("Canceled");

@@ -12,7 +12,7 @@ import type { Clock, Engine } from "../../../src/ports/index.ts";
 import type { Method } from "../../../src/rpc/index.ts";
 import { boot, Member, type MemberOptions, Passwords } from "../../../src/server/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
-import { memberPorts } from "../../server/rig.ts";
+import { memberPorts, silent } from "../../server/rig.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
@@ -100,7 +100,12 @@ export class Scene implements AsyncDisposable {
     const shared = { member, clock: meter, logger, passwords: new Passwords({ cost: 4 }) };
     const methods = apiMethods({ ...shared, random, watchProgressMs: 100 });
     this.methods = new Map([...methods].map(([path, method]) => [path, this.#watched(method)]));
-    const gateway = new Gateway({ methods: this.methods, clock: meter, requestBytesMax: 1 << 20 });
+    const gateway = new Gateway({
+      logger: silent,
+      methods: this.methods,
+      clock: meter,
+      requestBytesMax: 1 << 20,
+    });
     const v2 = v2Api({ ...shared, heldBytesMax: 1 << 26, clientCertAuth: false });
     this.#http = createServer((request, response) => {
       if (gateway.serve(request, response)) return;

@@ -1,0 +1,218 @@
+// Random stories of reads and their clients against a model of the room. FUZZ_SEED and FUZZ_COUNT replay and deepen.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { seededRandom } from "../../rigs/random.ts";
+import { Place, Room } from "../../src/rpc/index.ts";
+import { largeAnswerBytes, stallMs } from "../../src/rpc/server/room.ts";
+import { ManualClock } from "../operator/manual-clock.ts";
+
+const KiB = 1024;
+const MiB = 1024 * KiB;
+const limitBytes = 128 * MiB;
+const lineBytes = limitBytes / 8;
+const stepMs = 50;
+const askingSteps = 200;
+const stepsMax = 50_000;
+
+interface Client {
+  readonly peer: { readonly address: string };
+  /** What it takes in a step. 0 if it has stalled. */
+  rate: number;
+  /** Oldest first. */
+  readonly reads: Set<Read>;
+}
+
+interface Read {
+  readonly client: Client;
+  readonly place: Place;
+  readonly bytes: number;
+  state: "waiting" | "building" | "sending";
+  /** What it waits for, or holds. */
+  asked: number;
+  unsent: number;
+  /** Orders the waits. */
+  ticket: number;
+}
+
+const isLarge = ({ asked }: Read): boolean => asked >= largeAnswerBytes;
+const sum = (reads: readonly Read[], most = Number.POSITIVE_INFINITY): number =>
+  reads.reduce((bytes, { asked }) => bytes + Math.min(asked, most), 0);
+
+class Story {
+  readonly seen = { waits: 0, closings: 0, answers: 0 };
+  readonly #below: (n: number) => number;
+  readonly #clock = new ManualClock();
+  readonly #room: Room;
+  readonly #clients: Client[];
+  #warnings = 0;
+  #tickets = 0;
+  /** The last time at which a large read got its turn, a reader took bytes, or a client was closed. */
+  #progressMs = 0;
+
+  constructor(seed: number) {
+    this.#below = seededRandom(seed).below;
+    this.#room = new Room({
+      clock: this.#clock,
+      logger: { warn: () => this.#warnings++ },
+      limitBytes,
+      waitingBytesMax: 64 * MiB,
+    });
+    this.#clients = Array.from({ length: 1 + this.#below(12) }, () => this.#newClient());
+  }
+
+  run(): void {
+    for (let step = 0; step < askingSteps || this.#readersHaveReads(); step++) {
+      assert(step < stepsMax, "a client that reads gets all its answers");
+      if (step < askingSteps) this.#act(this.#clients[this.#below(this.#clients.length)]!);
+      for (const client of this.#clients) this.#work(client);
+      this.#clock.advance(stepMs);
+      this.#check();
+    }
+    for (const read of this.#reads()) this.#end(read);
+    const { largeBytes, smallBytes, waitingBytes } = this.#room;
+    assert.deepEqual([largeBytes, smallBytes, waitingBytes], [0, 0, 0]);
+    assert.equal(this.#warnings, this.seen.closings);
+  }
+
+  #newClient(): Client {
+    const rate = [0, 256 * KiB, 4 * MiB, 64 * MiB][this.#below(4)]!;
+    return { peer: { address: "client" }, rate, reads: new Set() };
+  }
+
+  #reads = (): Read[] => this.#clients.flatMap(({ reads }) => [...reads]);
+  #readersHaveReads = (): boolean => this.#reads().some(({ client }) => client.rate > 0);
+  #holders = (large: boolean, reads: Iterable<Read> = this.#reads()): Read[] =>
+    [...reads].filter((read) => read.state !== "waiting" && isLarge(read) === large);
+
+  #act(client: Client): void {
+    const choice = this.#below(40);
+    if (choice === 0) client.rate = 0;
+    else if (choice < 4) {
+      const leaving = [...client.reads][this.#below(client.reads.size + 1)];
+      if (leaving !== undefined) this.#end(leaving);
+    } else if (choice < 12) {
+      const most = [MiB / 2, 4 * MiB, 30 * MiB, 120 * MiB][this.#below(4)]!;
+      const count = 1 + this.#below(most < MiB ? 80 : 4);
+      for (let i = 0; i < count; i++) this.#begin(client, 3 * KiB + this.#below(most));
+    }
+  }
+
+  #begin(client: Client, bytes: number): void {
+    const call = { peer: client.peer, disconnect: () => this.#close(client) };
+    const place = new Place(this.#room, call, false);
+    const read: Read = {
+      client,
+      place,
+      bytes,
+      state: "waiting",
+      asked: 0,
+      unsent: bytes,
+      ticket: 0,
+    };
+    const isLong = bytes > 4 * MiB || this.#below(50) === 0;
+    const isAlone = [...client.reads].every(isLarge);
+    client.reads.add(read);
+    const isAdmitted = this.#ask(read, isLong ? this.#room.guessBytes : bytes);
+    if (isAlone && !isLarge(read)) assert(isAdmitted, "a small read waits only for its like");
+  }
+
+  #ask(read: Read, bytes: number): boolean {
+    const held = read.state === "building" && isLarge(read) === bytes >= largeAnswerBytes;
+    const isGrowing = !held || bytes > read.asked;
+    read.state = "waiting";
+    read.asked = bytes;
+    if (!held) read.ticket = ++this.#tickets;
+    if (this.#room.tryTake(read.place, bytes)) {
+      if (held) read.ticket = 0;
+      this.#admit(read, isGrowing);
+      return true;
+    }
+    read.ticket = ++this.#tickets;
+    this.seen.waits++;
+    assert(this.#room.wait(read.place, bytes, 100, () => this.#admit(read, true)));
+    return false;
+  }
+
+  #admit(read: Read, isGrowing: boolean): void {
+    assert(read.client.reads.has(read), "a read that has left gets no turn");
+    const large = isLarge(read);
+    const line = [...read.client.reads].filter((other) => isLarge(other) === large);
+    const isPassing = line.some((it) => it.state === "waiting" && it.ticket < read.ticket);
+    assert(!isPassing, "a line keeps its order");
+    if (isGrowing) {
+      assert(sum(this.#holders(large, line), lineBytes / 2) < lineBytes, "a line is bounded");
+      const others = sum(this.#holders(true));
+      assert(!large || others === 0 || others + read.asked <= 0.75 * limitBytes, "so is the room");
+    }
+    read.state = "building";
+    if (large) this.#progressMs = this.#clock.nowMs();
+  }
+
+  /** Builds some of the client's answers, and sends it what it takes. */
+  #work(client: Client): void {
+    for (const read of client.reads) {
+      if (read.state !== "building") continue;
+      if (isLarge(read)) this.#progressMs = this.#clock.nowMs();
+      if (this.#below(3) > 0 || !this.#ask(read, read.bytes)) continue;
+      this.#room.take(read.place, read.bytes);
+      read.place.sent(0);
+      read.state = "sending";
+    }
+    const sending = [...client.reads].filter(({ state }) => state === "sending");
+    for (const read of client.rate > 0 ? sending : []) {
+      const bytes = Math.min(read.unsent, Math.ceil(client.rate / sending.length));
+      read.place.sent(bytes);
+      read.unsent -= bytes;
+      if (isLarge(read)) this.#progressMs = this.#clock.nowMs();
+      if (read.unsent > 0) continue;
+      this.seen.answers++;
+      this.#end(read);
+    }
+  }
+
+  #end(read: Read): void {
+    read.client.reads.delete(read);
+    read.place.done();
+  }
+
+  #close(client: Client): void {
+    const at = this.#clients.indexOf(client);
+    if (at < 0) return;
+    assert.equal(client.rate, 0, "a client that reads is never closed");
+    const isWanted = this.#reads().some((read) => read.state === "waiting" && isLarge(read));
+    const hasCompany = this.#reads().some((read) => read.client !== client);
+    assert(isWanted && hasCompany, "a client is closed only to make room for others");
+    for (const read of client.reads) this.#end(read);
+    this.#clients[at] = this.#newClient();
+    this.#progressMs = this.#clock.nowMs();
+    this.seen.closings++;
+  }
+
+  #check(): void {
+    assert.equal(this.#room.largeBytes, sum(this.#holders(true)));
+    assert.equal(this.#room.smallBytes, sum(this.#holders(false)));
+    const isHeldUp = this.#reads().some(
+      (read) => read.state === "waiting" && isLarge(read) && read.client.rate > 0,
+    );
+    if (!isHeldUp) return;
+    const idleMs = this.#clock.nowMs() - this.#progressMs;
+    assert(idleMs <= stallMs + 500, `a reader has waited ${idleMs} ms for stalled clients alone`);
+  }
+}
+
+test("readers get all answers, within the bounds, whatever other clients do", () => {
+  const first = Number(process.env["FUZZ_SEED"] ?? 1);
+  const count = Number(process.env["FUZZ_COUNT"] ?? 40);
+  const seen = { waits: 0, closings: 0, answers: 0 };
+  for (let seed = first; seed < first + count; seed++) {
+    const story = new Story(seed);
+    try {
+      story.run();
+    } catch (error) {
+      throw new Error(`FUZZ_SEED=${seed}`, { cause: error });
+    }
+    for (const name of ["waits", "closings", "answers"] as const) seen[name] += story.seen[name];
+  }
+  if (count >= 40) assert(Math.min(...Object.values(seen)) > count, JSON.stringify(seen));
+});
