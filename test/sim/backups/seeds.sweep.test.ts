@@ -26,6 +26,7 @@ const onceFailed = [
   "defaults/plain/1799093612059",
   "1799093726949",
   "defaults/1799103469222",
+  "1799117723617",
   "1798791193706",
   "1798791710714",
   "plain/rollbacks/restores/wipes/5",

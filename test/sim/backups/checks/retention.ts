@@ -181,8 +181,12 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   // A rolled-back data directory can pass for its parent, and what it stores meanwhile stays in the parent's line.
   // Without an ID, that lasts until its log differs. A member without a quorum may only lag.
   // A Job that began before the rollback may compare the member with a listing from before it.
+  // One that could not list the storage has compared nothing, and records no line.
   const mayPass = ({ manifest, by }: StoredBackup): boolean =>
-    !haveIds(scene, [life]) || manifest?.possiblyStale === true || by.startMs < life.startMs;
+    !haveIds(scene, [life]) ||
+    manifest?.possiblyStale === true ||
+    by.startMs < life.startMs ||
+    manifest?.origin?.line === undefined;
   const lineOf = (backup: StoredBackup | undefined) => backup?.manifest?.origin?.line?.id;
   const isOfParent = (backup: StoredBackup): boolean =>
     life.birth === "rollback" && mayPass(backup) && lineOf(backup) !== lineOf(intact.at(-1));
