@@ -68,12 +68,16 @@ function readField(reader: Reader, entry: V2Entry): void {
 }
 
 /** The request with the same effect on the membership. For all others it is empty, and changes nothing. */
-export function asV3Request({ method, path, value }: V2Entry): rpcpb.InternalRaftRequest {
-  if (method === "PUT" && path === "/0/version") {
+export function asV3Request(entry: V2Entry): rpcpb.InternalRaftRequest {
+  const { method, path, value, prevExist, prevIndex, prevValue } = entry;
+  // With a condition, etcd changes only its v2 store, and does not parse the value.
+  const hasCondition = prevExist !== undefined || prevIndex > 0n || prevValue.length > 0;
+  if (method !== "PUT" || hasCondition) return rpcpb.newInternalRaftRequest();
+  if (path === "/0/version") {
     return rpcpb.newInternalRaftRequest({ clusterVersionSet: { ver: toLatin1(value) } });
   }
   const id = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/.exec(path)?.[1];
-  if (method !== "PUT" || id === undefined) return rpcpb.newInternalRaftRequest();
+  if (id === undefined) return rpcpb.newInternalRaftRequest();
   const published = decodeMember(value);
   assert(published !== undefined, `malformed attributes of member ${id}`);
   const memberAttributes = { name: published.name, clientUrls: [...published.clientURLs] };

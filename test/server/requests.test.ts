@@ -78,3 +78,24 @@ test("decodeLogged() reads what a client may nest, which is one level deeper in 
   assert.throws(() => rpcpb.decodeInternalRaftRequest(logged), /nest deeper/);
   assert.ok(decodeLogged(logged).txn !== undefined);
 });
+
+test("a v2 write with a condition changes neither the cluster's version nor a member", () => {
+  const text = (tag: number, value: string) => Buffer.of(tag, value.length, ...Buffer.from(value));
+  const v2Put = (path: string, value: string, ...more: Buffer[]) =>
+    decodeLogged(
+      Buffer.concat([
+        Buffer.of(8, 1),
+        text(0x12, "PUT"),
+        text(0x1a, path),
+        text(0x22, value),
+        ...more,
+      ]),
+    );
+  assert.equal(v2Put("/0/version", "3.5.0").clusterVersionSet?.ver, "3.5.0");
+  const conditions = [text(0x32, "previous"), Buffer.of(0x38, 1), Buffer.of(0x40, 0)];
+  for (const path of ["/0/version", "/0/members/1/attributes"]) {
+    for (const condition of conditions) {
+      assert.deepEqual(v2Put(path, "no JSON", condition), rpcpb.newInternalRaftRequest());
+    }
+  }
+});

@@ -30,7 +30,10 @@ export class KeySet {
   readonly #ranges: readonly Interval[];
 
   constructor(permissions: readonly Permission[]) {
-    this.#given = permissions.map((p) => rangeOf(p.key, p.rangeEnd));
+    // Early releases of etcd 3.5 store a permission without a key. It grants nothing, because etcd
+    // sorts the empty key last.
+    const withKey = permissions.filter((p) => p.key.byteLength > 0);
+    this.#given = withKey.map((p) => rangeOf(p.key, p.rangeEnd));
     const ranges = this.#given.toSorted((a, b) =>
       a.begin < b.begin ? -1 : a.begin > b.begin ? 1 : 0,
     );

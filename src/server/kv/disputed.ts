@@ -13,20 +13,41 @@ import type { StateMachine } from "../apply/state-machine.ts";
 export const rangesAtRevisions = ({ success, failure }: rpcpb.TxnRequest): rpcpb.RangeRequest[] =>
   [...success, ...failure].flatMap(({ requestRange: range }) => (range?.revision ? [range] : []));
 
+/** While it has an alarm, etcd 3.5 applies entries without checking their user's permissions. */
+export function disputedDuringAlarm(
+  state: StateMachine,
+  request: rpcpb.InternalRaftRequest,
+  who: AuthInfo | undefined,
+): EtcdError | undefined {
+  if (state.alarms.none || !state.auth.store.enabled) return undefined;
+  return state.cluster.clusterVersion === "3.5.0" ? refusalOf(state, request, who) : undefined;
+}
+
 /** Looks at both branches, because the branch is chosen only when the entry is applied. */
 export function disputedTxnError(
-  { alarms, auth, kv }: StateMachine,
+  state: StateMachine,
   txn: rpcpb.TxnRequest,
   who: AuthInfo | undefined,
 ): EtcdError | undefined {
-  const header = who && { id: 0n, username: who.username, authRevision: who.revision };
-  const request = rpcpb.newInternalRaftRequest({ txn, header });
-  const refused =
-    refusedByAlarm(alarms, request) ?? (auth.store.enabled ? auth.refuse(request) : undefined);
+  const { kv } = state;
+  const refused = refusalOf(state, rpcpb.newInternalRaftRequest({ txn }), who);
   if (refused !== undefined) return refused;
   for (const range of rangesAtRevisions(txn)) {
     const code = checkRevision(range, kv.revision, kv.compactRevision);
     if (code !== undefined) return etcdError(code);
   }
   return undefined;
+}
+
+/** The error by an alarm or a permission, if this member applied the request now. */
+function refusalOf(
+  { alarms, auth }: StateMachine,
+  request: rpcpb.InternalRaftRequest,
+  who: AuthInfo | undefined,
+): EtcdError | undefined {
+  const header = who && { id: 0n, username: who.username, authRevision: who.revision };
+  return (
+    refusedByAlarm(alarms, request) ??
+    (auth.store.enabled ? auth.refuse({ ...request, header }) : undefined)
+  );
 }

@@ -19,7 +19,7 @@ import type { RefusalCause, Refusals } from "../refusals.ts";
 import type { Pending, PendingRequests, Reply } from "../requests.ts";
 import type { SpaceAccount } from "../space/account.ts";
 import type { SpaceThrottle } from "../space/throttle.ts";
-import { disputedTxnError, rangesAtRevisions } from "./disputed.ts";
+import { disputedDuringAlarm, disputedTxnError, rangesAtRevisions } from "./disputed.ts";
 
 /** Field numbers in InternalRaftRequest. */
 const RaftField = { put: 4, deleteRange: 5, txn: 6 } as const;
@@ -233,6 +233,11 @@ export class Proposals {
     field?: number,
     encoded?: Uint8Array,
   ): Pending | undefined {
+    const disputed = disputedDuringAlarm(this.#deps.state, request, who);
+    if (disputed !== undefined) {
+      reply(disputed);
+      return undefined;
+    }
     const account = accountOf(caller);
     const pending = this.#register(request, reply, false, who, account, field, encoded);
     if (pending !== undefined) this.#deps.submit(pending, account);

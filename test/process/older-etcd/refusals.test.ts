@@ -6,6 +6,7 @@ import { freePorts } from "../../../rigs/free-ports.ts";
 import { type Member, quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client, op } from "../../../src/client/index.ts";
+import { rpcpb } from "../../../src/proto/index.ts";
 import { fetchDigest, MixedCluster, needsGo as skip } from "./rig.ts";
 
 async function putV2(member: Member): Promise<void> {
@@ -113,6 +114,34 @@ test("what Quoin rejects does not take effect on etcd 3.5", { skip }, async (t) 
   using guest = new Client({ endpoints: [q.endpoint], user: { name: "guest", password: "guest" } });
   const nested = guest.kv.txn({ success: [op.txn({ success: [put] })] });
   await assert.rejects(nested, /permission denied/);
+  const alarm = (action: 1 | 2) =>
+    cluster.at(q, (c) => c.maintenance.alarm(rpcpb.newAlarmRequest({ action, alarm: 1 })));
+  await alarm(1);
+  await assert.rejects(guest.kv.delete("k"), /permission denied/);
+  await assert.rejects(guest.auth.userGrantRole("guest", "root"), /permission denied/);
+  await alarm(2);
+  assert.deepEqual((await cluster.at(old, (c) => c.auth.userGet("guest"))).roles, []);
   await cluster.assertAgreement();
   assert.deepEqual((await cluster.at(old, (c) => c.auth.roleGet("backwards"))).perm, []);
+});
+
+test("a stored permission without a key grants nothing, as in etcd", { skip }, async (t) => {
+  const cluster = new MixedCluster(t, "etcd35-early");
+  const [old] = (await cluster.form(1)) as [Member];
+  const user = { name: "ann", password: "p" };
+  await cluster.at(old, async ({ auth }) => {
+    await auth.roleAdd("keyless");
+    await auth.roleGrantPermission("keyless", 2, { key: "", rangeEnd: "\0" });
+    await auth.userAdd(user.name, user.password);
+    await auth.userGrantRole(user.name, "keyless");
+  });
+  await cluster.dropLog();
+  await cluster.promote(await cluster.add(quoin), old);
+  await cluster.enableAuth();
+  for (const m of cluster.members) {
+    assert.equal((await cluster.at(m, (c) => c.auth.roleGet("keyless"))).perm.length, 1);
+    using client = new Client({ endpoints: [m.endpoint], user });
+    await assert.rejects(client.kv.put("k", "v"), /permission denied/, m.name);
+  }
+  await cluster.assertAgreement();
 });
