@@ -78,6 +78,11 @@ export interface TxnRequest {
   readonly compare: readonly Compare[];
   readonly success: readonly RequestOp[];
   readonly failure: readonly RequestOp[];
+  /**
+   * Only in a txn that was flattened (src/proto/deep-txn.ts). This txn takes neither branch, unless
+   * the earlier txn at position `sibling` among the same operations has taken the named one.
+   */
+  readonly onlyIf?: { readonly sibling: number; readonly succeeded: boolean } | undefined;
 }
 
 /** Why an operation was refused; the names are those of etcd's rpctypes errors. */

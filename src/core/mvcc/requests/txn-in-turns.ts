@@ -23,8 +23,10 @@ import {
   compareSlice,
   holds,
   holdsForNothing,
+  isReached,
   skippedRange,
   type TxnPlan,
+  unreached,
 } from "./txn.ts";
 
 export interface LongOperation {
@@ -83,7 +85,8 @@ function* planInTurns(run: LongOperation, request: TxnRequest): InTurns<TxnPlan>
   const ops = succeeded ? request.success : request.failure;
   const nested: TxnPlan[] = [];
   for (const { requestTxn } of ops) {
-    if (requestTxn !== undefined) nested.push(yield* planInTurns(run, requestTxn));
+    if (requestTxn === undefined) continue;
+    nested.push(isReached(requestTxn, nested) ? yield* planInTurns(run, requestTxn) : unreached);
   }
   return { succeeded, ops, nested };
 }

@@ -46,9 +46,19 @@ export function planTxn(session: Session, request: TxnRequest): TxnPlan {
   const ops = succeeded ? request.success : request.failure;
   const nested: TxnPlan[] = [];
   for (const { requestTxn } of ops) {
-    if (requestTxn !== undefined) nested.push(planTxn(session, requestTxn));
+    if (requestTxn === undefined) continue;
+    nested.push(isReached(requestTxn, nested) ? planTxn(session, requestTxn) : unreached);
   }
   return { succeeded, ops, nested };
+}
+
+/** The plan of a txn whose `onlyIf` does not hold. */
+export const unreached: TxnPlan = { succeeded: false, ops: [], nested: [] };
+
+export function isReached({ onlyIf }: TxnRequest, siblings: readonly TxnPlan[]): boolean {
+  if (onlyIf === undefined) return true;
+  const sibling = siblings[onlyIf.sibling]!;
+  return sibling !== unreached && sibling.succeeded === onlyIf.succeeded;
 }
 
 /** The first error among the chosen operations. If there is none, executing them cannot fail. */
