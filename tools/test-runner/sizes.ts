@@ -47,7 +47,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/compat/proxy/{cluster,gateway,grpc-proxy}.test.ts", "ci"],
   ["test/compat/backup/{cloud,lineage,older-claims,s3}.test.ts", "ci"],
   ["test/compat/config/file-keys.test.ts", "ci"],
-  ["test/compat/encodings/mixed.test.ts", "ci"],
+  ["test/compat/encodings/{entries,mixed}.test.ts", "ci"],
   ["test/compat/{tls/drawn/handshakes,v2/tls}.test.ts", "ci"],
   ["test/compat/**", "all"],
 

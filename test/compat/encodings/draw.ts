@@ -1,11 +1,13 @@
 // Draws writes, and encodes them in the many ways that protobuf allows.
 
 import { seededRandom } from "../../../rigs/random.ts";
+import { bytesOfText } from "../../../src/lib/bytes/byte-text.ts";
 import type { Random } from "../../../src/ports/index.ts";
 import { varint } from "../edges/raw.ts";
 
-type Value = bigint | string | Field[];
-type Field = readonly [number: number, value: Value];
+/** A string has any bytes (lib/bytes/byte-text.ts). */
+export type Value = bigint | string | Field[];
+export type Field = readonly [number: number, value: Value];
 
 /** Draws a message's fields, with those that have their default value. */
 type Shape = () => Field[];
@@ -25,9 +27,9 @@ type Oddity = (typeof oddities)[number];
 /** The role that drawn requests grant permissions to. */
 export const role = "drawn";
 
-const largest = 2n ** 63n - 1n;
+export const largest = 2n ** 63n - 1n;
 /** The enum value -1, in five bytes and in ten. */
-const negativeEnums = [2n ** 32n - 1n, -1n];
+export const negativeEnums = [2n ** 32n - 1n, -1n];
 
 export class Requests {
   readonly #random: Random;
@@ -55,6 +57,14 @@ export class Requests {
     ];
     const [method, shape] = this.#pick(this.#oneIn(6) ? others : ofKeys);
     return { method, bytes: this.#encode(this.#message(shape)) };
+  }
+
+  /** Encodes these fields with one of the oddities that every release of etcd accepts, or with none. */
+  encode(fields: Field[]): Buffer {
+    this.#oddities = [
+      this.#pick(["unknown field", "overlong varint", "explicit default"] as const),
+    ];
+    return this.#encode(this.#message(() => fields));
   }
 
   readonly #key = (): string => `k${this.#random.below(10)}`;
@@ -127,7 +137,7 @@ export class Requests {
     if (typeof value === "bigint") {
       return Buffer.concat([this.#tag(number, Wire.varint), this.#varint(value, 10)]);
     }
-    const content = typeof value === "string" ? Buffer.from(value) : this.#encode(value);
+    const content = typeof value === "string" ? bytesOfText(value) : this.#encode(value);
     const length = this.#varint(BigInt(content.length), 5);
     return Buffer.concat([this.#tag(number, Wire.bytes), length, content]);
   }
@@ -170,4 +180,5 @@ export class Requests {
 }
 
 /** Fields with the numbers 1, 2, 3 and so on. */
-const numbered = (...values: Value[]): Field[] => values.map((value, index) => [index + 1, value]);
+export const numbered = (...values: Value[]): Field[] =>
+  values.map((value, index) => [index + 1, value]);

@@ -3,24 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
-import type { Client } from "../../../src/client/index.ts";
-import { shownName } from "../../../src/core/auth/index.ts";
-import { MixedCluster, needsGo as skip } from "./rig.ts";
+import { authOf, MixedCluster, needsGo as skip } from "./rig.ts";
 
 /** The client sends U+DC00 + byte as that byte. */
 const user = "m\udcfcller";
 const role = "b\udcfcro";
 /** A lossy reader takes these for `user`. The last one looks like it in a list. */
 const lookalikes = ["m\udcf6ller", "m\ufffdller", "m\\xfcller"];
-
-async function authOf({ auth }: Client) {
-  const users: [string, string[]][] = [];
-  for (const name of (await auth.userList()).users) {
-    users.push([shownName(name), (await auth.userGet(name)).roles.map(shownName)]);
-  }
-  const roles = (await auth.roleList()).roles.map(shownName);
-  return { users, roles, revision: (await auth.status()).authRevision };
-}
 
 test("such names arrive by log and snapshot, and root deletes them", { skip }, async (t) => {
   const cluster = new MixedCluster(t, "etcd35");
@@ -65,9 +54,15 @@ test("such names arrive by log and snapshot, and root deletes them", { skip }, a
   assert.ok((await cluster.at(old, (c) => c.auth.userList())).users.includes(user));
   await cluster.at(byLog, (c) => c.auth.userDelete("m\\xfcller"));
   await cluster.dropLog();
+  await cluster.lead(bySnapshot);
+  const fromQuoin = await cluster.add(cluster.etcd);
+  await cluster.promote(fromQuoin, bySnapshot);
   await assertSameAuth();
   const { users, roles } = await cluster.at(byLog, authOf);
-  assert.deepEqual(roles, ["b\\x80", "b\u{10000}"]);
+  assert.deepEqual(
+    roles.map(([name]) => name),
+    ["b\\x80", "b\u{10000}"],
+  );
   assert.deepEqual(users, [
     ["m\ufffdller", []],
     ["m\\xf6ller", ["b\\x80"]],

@@ -9,6 +9,7 @@ import { freePorts } from "../../../rigs/free-ports.ts";
 import { createMembers, etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
+import { shownName } from "../../../src/core/auth/index.ts";
 import { hexId, type MemberId } from "../../../src/core/types.ts";
 import { readDigest } from "../../../src/operator/etcd/digest.ts";
 
@@ -28,6 +29,22 @@ export const fetchDigest = (learner: Member, revision: number | string, user = r
   fetch(`${learner.endpoint}/quoin/digest?revision=${revision}`, {
     headers: { authorization: `Basic ${btoa(`${user.name}:${user.password}`)}` },
   });
+
+/** A member's users and roles in its own order, with each name as Quoin shows it. */
+export async function authOf({ auth }: Client) {
+  const users = (await auth.userList()).users.map(async (name) => {
+    return [shownName(name), (await auth.userGet(name)).roles.map(shownName)] as const;
+  });
+  const [allUsers, { roles }] = await Promise.all([Promise.all(users), auth.roleList()]);
+  const withPermissions = roles.map(async (name) => {
+    // etcd 3.5 shows the stored permissions of root, and later releases show all keys.
+    return [shownName(name), name === "root" ? [] : (await auth.roleGet(name)).perm] as const;
+  });
+  const allRoles = await Promise.all(withPermissions);
+  const { enabled, authRevision } = await auth.status();
+  return { users: allUsers, roles: allRoles, enabled, authRevision };
+}
+
 const commonFlags = ["--snapshot-count=50", "--strict-reconfig-check=false", "--bcrypt-cost=4"];
 
 export class MixedCluster {

@@ -1,0 +1,160 @@
+// Whatever an etcd member commits, a Quoin member applies with the same effect. FUZZ_SEED draws
+// other requests, and FUZZ_COUNT more.
+
+import assert from "node:assert/strict";
+import { type ClientHttp2Session, connect } from "node:http2";
+import { type TestContext, test } from "node:test";
+import { freePorts } from "../../../rigs/free-ports.ts";
+import { type Member, quoin } from "../../../rigs/members/member.ts";
+import { Hopeless, until } from "../../../rigs/until.ts";
+import { Client } from "../../../src/client/index.ts";
+import { bytesOfText } from "../../../src/lib/bytes/byte-text.ts";
+import { Reader, rpcpb } from "../../../src/proto/index.ts";
+import { authOf, MixedCluster, rootUser, needsGo as skip } from "../../process/older-etcd/rig.ts";
+import { call, type Outcome } from "../edges/pair.ts";
+import { bytesField } from "../edges/raw.ts";
+import { type Drawn, Entries, password } from "./draw-entries.ts";
+
+const seed = Number(process.env["FUZZ_SEED"] ?? 1);
+const count = Number(process.env["FUZZ_COUNT"] ?? 300);
+const drawsPerComparison = 10;
+
+/** etcd keeps its whole log, and a busy machine causes no election. */
+const flags = ["--snapshot-count=10000000", "--election-timeout=5000"];
+
+for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36", "3.7": "etcd" })) {
+  test(`Quoin applies the drawn entries of etcd ${version} (seed ${seed})`, { skip }, async (t) => {
+    const { cluster, pair, session } = await formPair(t, tool);
+    await cluster.enableAuth();
+    const peerUrls = await oddPeerUrls(cluster.folder);
+    const entries = new Entries(seed);
+    const accepted = new Set<string>();
+    for (const drawn of entries.first()) await callAs(session, drawn);
+    let revision = 1;
+    for (let i = 0; i < count; i += drawsPerComparison) {
+      const sent: string[] = [];
+      const send = async (drawn: Drawn): Promise<Outcome> => {
+        const outcome = await callAs(session, drawn);
+        if (outcome.code === 0) accepted.add(drawn.method);
+        sent.push(`${drawn.method} (${outcome.code}) ${drawn.bytes.toString("hex", 0, 100)}`);
+        return outcome;
+      };
+      for (let n = 0; n < drawsPerComparison; n++) {
+        for (const drawn of entries.next({ version, revision })) await send(drawn);
+      }
+      // The learner never starts, and must leave before root can ask Quoin for a name that is not UTF-8.
+      const [added] = (await send(entries.addLearner(peerUrls))).messages;
+      if (added !== undefined) {
+        const { id } = rpcpb.readMemberAddResponse(new Reader(added, "stored")).member!;
+        await send(entries.changeMember(id, peerUrls));
+        await same(membersOf, pair, sent.join("\n"));
+        await send(entries.removeMember(id));
+      }
+      ({ revision } = await same(stateOf, pair, sent.join("\n")));
+    }
+    t.diagnostic(`accepted: ${[...accepted].sort()}`);
+    assert.ok(accepted.size >= 20);
+
+    await pair.ours.stop("SIGKILL");
+    pair.ours.start();
+    await same(stateOf, pair, "a restart");
+  });
+
+  test(`Quoin applies a txn of etcd ${version} at any depth`, { skip }, async (t) => {
+    const { cluster, pair, session } = await formPair(t, tool, ["--max-txn-ops=100000"]);
+    for (const depth of [1001, version === "3.7" ? 4990 : 6000]) {
+      const { code, text } = await call(session, "/etcdserverpb.KV/Txn", deepTxn(depth));
+      assert.equal(code, 0, text);
+      await cluster.assertAgreement();
+      assert.equal((await cluster.at(pair.ours, (c) => c.kv.get(`deep/${depth}`))).count, 1);
+    }
+    await same(stateOf, pair, "the txns");
+  });
+}
+
+async function formPair(t: TestContext, tool: string, etcdFlags: readonly string[] = []) {
+  const cluster = new MixedCluster(t, tool);
+  const [theirs] = (await cluster.form(1, [...flags, ...etcdFlags])) as [Member];
+  const ours = await cluster.add(quoin, true, ["--election-timeout=5000"]);
+  await cluster.promote(ours, theirs);
+  const session = connect(theirs.endpoint);
+  // A call reports its own failure.
+  session.on("error", () => undefined);
+  t.after(() => session.destroy());
+  return { cluster, pair: { theirs, ours }, session };
+}
+
+/** Go parses all of these. etcd does not check an update, and panics at any other. */
+async function oddPeerUrls(folder: string): Promise<string[]> {
+  const [port] = await freePorts(1);
+  const host = `127.0.0.1:${port}`;
+  return [
+    `http://${host}`,
+    ` HTTP://${host} `,
+    `https://u:%ff@${host}?<&>\u2028#\udcfc`,
+    `http://${host}?\udcfc"\\`,
+    `unix://${folder}/\udcfc`,
+    `unix://${folder}/%00`,
+    `unixs://${folder}/${"long".repeat(100)}`,
+  ];
+}
+
+async function callAs(
+  session: ClientHttp2Session,
+  { method, bytes, user }: Drawn,
+): Promise<Outcome> {
+  const login = [bytesField(1, bytesOfText(user)), bytesField(2, Buffer.from(password))];
+  const { messages } = await call(session, "/etcdserverpb.Auth/Authenticate", Buffer.concat(login));
+  const headers = messages[0] && { token: rpcpb.decodeAuthenticateResponse(messages[0]).token };
+  return call(session, `/etcdserverpb.${method}`, bytes, { headers: { ...headers } });
+}
+
+/** It tries again, because a lease may expire between the two members' answers. */
+function same<T>(
+  read: (client: Client, member: Member) => Promise<T>,
+  pair: Readonly<Record<"theirs" | "ours", Member>>,
+  after: string,
+): Promise<T> {
+  const readAt = async (m: Member): Promise<T> => {
+    if (!m.running) throw new Hopeless(`${m.name} has ended after ${after}\n${m.logTail(5)}`);
+    using client = new Client({ endpoints: [m.endpoint], user: rootUser });
+    return await read(client, m);
+  };
+  return until(`the same state after ${after}`, async () => {
+    const [expected, actual] = await Promise.all([readAt(pair.theirs), readAt(pair.ours)]);
+    assert.deepEqual(actual, expected);
+    return expected;
+  });
+}
+
+const membersOf = async ({ cluster }: Client) => (await cluster.memberList()).members;
+
+async function stateOf(client: Client, { endpoint, peerUrl }: Member) {
+  // This read is linearizable, so the member has then applied the last request.
+  const { revision } = (await client.kv.get("x")).header!;
+  const { hash, compactRevision } = await client.maintenance.hashKv(endpoint, 0);
+  const { leases } = await client.lease.leases();
+  return {
+    revision,
+    compactRevision,
+    // HashKV may differ at the revision of a compaction.
+    hash: compactRevision === revision ? undefined : hash,
+    leases: new Set(leases.map(({ id }) => id)),
+    auth: await authOf(client),
+    alarms: (await client.maintenance.alarm(rpcpb.newAlarmRequest())).alarms,
+    members: await membersOf(client),
+    downgrade: await (await fetch(`${peerUrl}/downgrade/enabled`)).text(),
+  };
+}
+
+/** Every other level takes its failure branch. The innermost one puts a key. */
+function deepTxn(depth: number): Buffer {
+  const put = bytesField(2, bytesField(1, Buffer.from(`deep/${depth}`)));
+  const failing = bytesField(1, rpcpb.encodeCompare(rpcpb.newCompare({ key: put, result: 1 })));
+  let txn = bytesField(2, put);
+  for (let level = 0; level < depth; level++) {
+    const op = bytesField(4, txn);
+    txn = level % 2 === 0 ? Buffer.concat([failing, bytesField(3, op)]) : bytesField(2, op);
+  }
+  return txn;
+}
