@@ -183,8 +183,9 @@ test("unfinished requests are bounded together: the largest ends, small ones go 
 
 /** A gateway for one method, on a loopback port. */
 async function serve(path: string, method: Method, bytesMax: number) {
+  const warnings: string[] = [];
   const gateway = new Gateway({
-    logger: silent,
+    logger: { ...silent, warn: (msg) => void warnings.push(msg) },
     methods: new Map([[`/etcdserverpb.${path}`, method]]),
     clock: createClock(),
     requestBytesMax: 1 << 20,
@@ -203,7 +204,12 @@ async function serve(path: string, method: Method, bytesMax: number) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
-  return { port, responses, [Symbol.dispose]: () => server.close().closeAllConnections() };
+  return {
+    port,
+    responses,
+    warnings,
+    [Symbol.dispose]: () => server.close().closeAllConnections(),
+  };
 }
 
 test("unread answers share one limit, beyond which the largest is cut off", async () => {
@@ -222,6 +228,7 @@ test("unread answers share one limit, beyond which the largest is cut off", asyn
     served.responses.map(({ destroyed }) => destroyed),
     [true, false, false],
   );
+  assert.match(served.warnings.join(), /unread JSON answers; cut off the largest/);
   const last = (await unread[2]?.json()) as { kvs: unknown[] };
   assert.equal(last.kvs.length, 140);
 });

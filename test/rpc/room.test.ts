@@ -216,3 +216,24 @@ test("readers get all answers, within the bounds, whatever other clients do", ()
   }
   if (count >= 40) assert(Math.min(...Object.values(seen)) > count, JSON.stringify(seen));
 });
+
+test("smaller answers do not pass one that waits for the whole room", () => {
+  const clock = new ManualClock();
+  const logger = { warn: () => undefined };
+  const room = new Room({ clock, logger, limitBytes, waitingBytesMax: MiB });
+  const turns: string[] = [];
+  const ask = (address: string, bytes: number): Place => {
+    const place = new Place(room, { peer: { address } }, false);
+    if (room.tryTake(place, bytes)) turns.push(address);
+    else room.wait(place, bytes, 0, () => turns.push(address));
+    clock.advance(stepMs);
+    return place;
+  };
+  const places = [ask("first", 2 * MiB), ask("huge", 100 * MiB)];
+  ask("last", 2 * MiB);
+  for (const expected of [["first"], ["first", "huge"], ["first", "huge", "last"]]) {
+    assert.deepEqual(turns, expected);
+    places.shift()?.done();
+    clock.advance(stepMs);
+  }
+});

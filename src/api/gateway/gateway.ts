@@ -163,7 +163,11 @@ export class Gateway {
       return;
     }
     if (response.destroyed) return;
-    const held = this.#unread.open(() => response.destroy());
+    const held = this.#unread.open(() => {
+      const msg = "clients hold too much memory with unread JSON answers; cut off the largest";
+      this.#options.logger.warn(msg, { bytes: byteLength });
+      response.destroy();
+    });
     response.on("close", () => held.close());
     held.hold(byteLength);
     for (const piece of method.toJsonPieces(answer)) {
