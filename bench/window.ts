@@ -2,9 +2,9 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { availableParallelism } from "node:os";
+import { type Command, CpuGroups } from "../rigs/cgroups.ts";
 import type { Member } from "../rigs/members/member.ts";
 import { messageOf } from "../src/lib/caught.ts";
-import { type Command, CpuGroups } from "./cgroups.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Row, Sizes } from "./matrix.ts";
 import type { Measurement } from "./report.ts";

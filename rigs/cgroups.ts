@@ -55,7 +55,7 @@ class Group implements Disposable {
   /** Throws if the machine does not allow it. */
   constructor(controller: Controller) {
     this.#hierarchy = hierarchyOf(controller);
-    this.#folder = join(this.#hierarchy.parent, `quoin-bench-${process.pid}-${groupsCreated++}`);
+    this.#folder = join(this.#hierarchy.parent, `quoin-${process.pid}-${groupsCreated++}`);
     mkdirSync(this.#folder);
     // First, so that the processes are not dying when they are moved.
     process.prependOnceListener("exit", this.#onExit);
