@@ -7,7 +7,7 @@ import { LocalClient } from "./local/index.ts";
 import { withRefusals } from "./refusals.ts";
 import { healthMethods } from "./standard/health.ts";
 import { reflectionMethods } from "./standard/reflection.ts";
-import { type ApiContext, uncappedDeletes, v3Methods } from "./v3/index.ts";
+import { type ApiContext, uncappedDeletes, v3Methods, withStrangersBound } from "./v3/index.ts";
 
 /** By full name, for the rpc server and the gateway. */
 export function apiMethods(
@@ -20,7 +20,7 @@ export function apiMethods(
     uncapped: new LocalClient(new Map(uncappedDeletes(ctx)), ctx.clock),
   };
   return withRefusals(ctx, [
-    ...v3,
+    ...withStrangersBound(ctx, v3),
     ...lockMethods(ctx, clients, contenders),
     ...electionMethods(ctx, clients, contenders),
     ...healthMethods(ctx),

@@ -10,6 +10,9 @@ import { defaultThreads } from "./threads/index.ts";
 const MiB = 1024 * 1024;
 /** File descriptors reserved for files, peers and RocksDB (etcd: reservedInternalFDNum). */
 const reservedDescriptors = 150;
+/** A connection takes about 30 KB, and an open stream 4 KB. All together must fit beside the rest. */
+const memoryBytesPerConnection = 64 * 1024;
+const memoryBytesPerCall = 16 * 1024;
 const fewestConnections = 64;
 /** The value of --max-concurrent-streams that means no limit, and etcd's default. */
 const noLimit = 2 ** 32 - 1;
@@ -28,9 +31,13 @@ export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): Rp
     keepAliveTimeoutMs: c.grpcKeepAliveTimeoutMs,
     serverQueueBytes: share(defaultLimits.serverQueueBytes, 128 * MiB, 4),
     serverHeldBytes: share(defaultLimits.serverHeldBytes, 64 * MiB, 8),
+    calls: share(defaultLimits.calls, defaultLimits.concurrentStreams, memoryBytesPerCall),
     connections: Math.max(
       fewestConnections,
-      Math.min(defaultLimits.connections, openFilesLimit() - reservedDescriptors),
+      Math.min(
+        share(defaultLimits.connections, 4096, memoryBytesPerConnection),
+        openFilesLimit() - reservedDescriptors,
+      ),
     ),
   };
 }

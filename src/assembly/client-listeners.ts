@@ -1,6 +1,6 @@
 // Opens a member's listeners for gRPC, HTTP and metrics, with or without TLS.
 
-import { createServer, type Server, ServerResponse } from "node:http";
+import { type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import {
   answerPages,
@@ -14,6 +14,7 @@ import type { Clock, Logger } from "../ports/index.ts";
 import { type PageRequest, type RpcLimits, RpcServer } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
 import {
+  createHttp1Server,
   isSecure,
   type Listener,
   type ListenerOptions,
@@ -216,13 +217,11 @@ function takeUpgrades(server: Server, answer: HttpListener): void {
 }
 
 function httpServer(answer: HttpListener): Server {
-  const server = createServer({ shouldUpgradeCallback: isWebSocketUpgrade }, answer);
+  const server = createHttp1Server({ shouldUpgradeCallback: isWebSocketUpgrade }, answer);
   server.headersTimeout = headersTimeoutMs;
   // As in etcd, idle connections and requests have no timeout. A watch's request body never ends.
   server.keepAliveTimeout = 0;
   server.requestTimeout = 0;
-  // Node enforces headersTimeout only after this event.
-  server.emit("listening");
   return server;
 }
 

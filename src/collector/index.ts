@@ -1,5 +1,7 @@
 // Gives access to V8's garbage collector.
 
+import { garbageCounter } from "../lib/garbage-counter.ts";
+
 export type Collect = (options: { readonly type: "minor" | "major" }) => void;
 
 let collect: Collect | undefined;
@@ -27,4 +29,25 @@ export function collectInSteps(): Promise<unknown> {
   } finally {
     process.emitWarning = emitWarning;
   }
+}
+
+/** Counts bytes that became garbage soon after they were allocated, and collects them early. */
+export const discardedYoung = garbageCounter(8 << 20, () => exposeCollector()({ type: "minor" }));
+
+let isCollecting = false;
+const countForAll = garbageCounter(24 << 20, () => {
+  if (isCollecting) return;
+  isCollecting = true;
+  void collectInSteps().then(() => {
+    isCollecting = false;
+  });
+});
+
+/**
+ * Counts the bytes of a request that was refused or abandoned, and collects them early. V8 would let
+ * 150 MB of buffers pile up, which is right only for the requests that are served.
+ */
+export function discarded(bytes: number): void {
+  discardedYoung(bytes);
+  countForAll(bytes);
 }

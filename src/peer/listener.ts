@@ -1,13 +1,13 @@
 // Listens on the peer URLs and routes each request to the transport or the server.
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import { createServer } from "node:http";
 import type { ClusterId } from "../core/types.ts";
 import { hexId, memberId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
 import { remoteHostPort } from "../lib/network/remote-address.ts";
-import { BodyTooLarge, type Clock, type Logger, readAll } from "../ports/index.ts";
+import { BodyTooLarge, type Clock, type Logger } from "../ports/index.ts";
 import {
+  createHttp1Server,
   isSecure,
   type Listener,
   type ListenUrl,
@@ -15,6 +15,7 @@ import {
   type TlsContexts,
   whereOf,
 } from "../tls/index.ts";
+import { Bodies } from "./bodies.ts";
 import { clusterIdMismatch, headerText, sendError } from "./headers.ts";
 import { splitUrl } from "./peer-url.ts";
 import { noticePath, refusal } from "./refusal.ts";
@@ -62,6 +63,7 @@ export class PeerListener {
   /** Handles the sockets that the listeners accept. It has no listening socket of its own. */
   readonly #http: Server;
   readonly #listeners: Listener[] = [];
+  readonly #bodies = new Bodies();
   readonly #routes: Map<string, MethodRoute>;
 
   constructor(options: PeerListenerOptions) {
@@ -132,7 +134,7 @@ export class PeerListener {
   }
 
   #createHttp(): Server {
-    const server = createServer((request, response) => this.#serve(request, response));
+    const server = createHttp1Server({}, (request, response) => this.#serve(request, response));
     // A snapshot may take longer than any limit on a whole request.
     server.requestTimeout = 0;
     server.headersTimeout = 60_000;
@@ -140,8 +142,6 @@ export class PeerListener {
     // message that the peer is just sending.
     server.keepAliveTimeout = 60_000;
     server.on("clientError", (_e, socket) => socket.destroy());
-    // Node enforces headersTimeout only after this event.
-    server.emit("listening");
     return server;
   }
 
@@ -195,7 +195,10 @@ export class PeerListener {
     }
     let body: Uint8Array;
     try {
-      body = await readAll(request, path === v2WritesPath ? v2WritesBytesMax : bodyBytesMax);
+      body = await this.#bodies.read(
+        request,
+        path === v2WritesPath ? v2WritesBytesMax : bodyBytesMax,
+      );
     } catch (e) {
       if (e instanceof BodyTooLarge) sendError(response, 413, "request body too large");
       else sendError(response, 400, "error reading body");

@@ -6,8 +6,9 @@ import { MessageType } from "../core/raft/index.ts";
 import type { MemberId } from "../core/types.ts";
 import { hexId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
-import { BodyTooLarge, readAll, StreamReader } from "../ports/index.ts";
+import { BodyTooLarge, StreamReader } from "../ports/index.ts";
 import { raftpb } from "../proto/index.ts";
+import { Bodies } from "./bodies.ts";
 import type { StreamKind } from "./frames.ts";
 import {
   checkCompatibility,
@@ -35,6 +36,7 @@ const streamPath = /^\/raft\/stream\/([^/]*)\/([^/]*)$/;
 export class Receiver {
   readonly #settings: Settings;
   readonly #events: ReceiverEvents;
+  readonly #bodies = new Bodies();
 
   constructor(settings: Settings, events: ReceiverEvents) {
     this.#settings = settings;
@@ -113,7 +115,7 @@ export class Receiver {
     const { metrics, limits } = this.#settings;
     let m: Message;
     try {
-      const body = await readAll(request, limits.messageBytes);
+      const body = await this.#bodies.read(request, limits.messageBytes);
       m = raftpb.decodeMessage(body);
       metrics.received(m.from, body.length);
     } catch (e) {

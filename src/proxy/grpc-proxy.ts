@@ -1,6 +1,5 @@
 // `etcd grpc-proxy start`: puts the proxy together from its flags.
 
-import { createServer } from "node:http";
 import { answerPages, type HttpListener } from "../api/index.ts";
 import { type Flags, type Invocation, UsageError } from "../cli/index.ts";
 import { methods, parseEndpoint } from "../client/index.ts";
@@ -8,7 +7,7 @@ import { goQuote } from "../lib/text/go-quote.ts";
 import { loadServices } from "../proto/index.ts";
 import { Channel } from "../rpc/client/index.ts";
 import { type Method, type RemoteEnd, type RpcLimits, RpcServer } from "../rpc/index.ts";
-import type { ListenerOptions, TlsContexts } from "../tls/index.ts";
+import { createHttp1Server, type ListenerOptions, type TlsContexts } from "../tls/index.ts";
 import { checkEndpoints, findEndpoints, isLoop, listenFor, splitAddress } from "./addresses.ts";
 import { Endpoints } from "./endpoints.ts";
 import { delayMs, refuseLeftOut } from "./flags.ts";
@@ -156,9 +155,7 @@ function serverOf(
   limits: RpcLimits,
   { clock, logger }: ProxyHost,
 ): RpcServer {
-  const http = createServer({ headersTimeout: headersTimeoutMs }, pages);
-  // Node enforces its timeouts only after this event.
-  http.emit("listening");
+  const http = createHttp1Server({ headersTimeout: headersTimeoutMs }, pages);
   const onHttp1 = (socket: unknown): void => void http.emit("connection", socket);
   const onPage = answerPages(clock, pages);
   return new RpcServer({ methods, onHttp1, onPage, limits, clock, logger });

@@ -133,5 +133,13 @@ function metricsOf({ rpc, merger, upstream }: ProxyPageSources): () => Promise<s
     () => upstream.freeBytes,
   );
   add("gauge", "quoin_proxy_watcher_free_bytes", "Room for watchers.", () => merger.freeBytes);
-  return () => registry.metrics().finally(scraped);
+  /** Concurrent scrapes share one page. */
+  let page: Promise<string> | undefined;
+  return () => {
+    page ??= registry.metrics().finally(() => {
+      page = undefined;
+      scraped();
+    });
+    return page;
+  };
 }

@@ -8,6 +8,7 @@ export {
   type AuthApplied,
   type ClientCredentials,
   createTokens,
+  type Login,
   Passwords,
   permissionToProto,
   type Tokens,

@@ -3,6 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import { rmSync } from "node:fs";
 import net from "node:net";
 import type tls from "node:tls";
+import { discarded } from "../collector/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import { asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
 import { remoteHostPort, remoteIp } from "../lib/network/remote-address.ts";
@@ -10,6 +11,7 @@ import type { Clock, Fields, Logger } from "../ports/index.ts";
 import { acceptTls, CertificateError, leafOf, namesOf } from "../trust/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";
+import { type Handshake, Handshakes } from "./handshakes.ts";
 import type { PlainClients } from "./plain-clients.ts";
 import type { ServingTls } from "./serving.ts";
 
@@ -52,7 +54,7 @@ export interface ListenerOptions {
   readonly checksAddress?: boolean;
   /** Most open connections, including those in a handshake. Further ones are closed at once. */
   readonly connectionsMax?: number;
-  /** Timeout for the handshake, and for the first byte on a port with both plaintext and TLS. */
+  /** Timeout for the first byte on a port with TLS, and then for the handshake. */
   readonly handshakeMs?: number;
   readonly resolver?: AddressResolver;
   /** If undefined, a rejected client's connection is just closed. */
@@ -80,6 +82,7 @@ export class Listener {
   readonly #sockets = new Set<net.Socket>();
   /** The TLS sockets that have passed the handshake and all checks. */
   readonly #secured = new Set<tls.TLSSocket>();
+  readonly #handshakes: Handshakes;
   readonly #handshakeMs: number;
   #address = "";
   #closed: Promise<void> | undefined;
@@ -87,6 +90,7 @@ export class Listener {
   constructor(options: ListenerOptions) {
     this.#options = options;
     this.#resolver = options.resolver ?? systemResolver();
+    this.#handshakes = new Handshakes(options.clock);
     this.#handshakeMs = options.handshakeMs ?? defaultHandshakeMs;
     // HTTP/1.x clients may close their half and still wait for the answer.
     const { divert } = options;
@@ -128,8 +132,7 @@ export class Listener {
   /** Serves an accepted socket that is not being read yet. The listener need not be open. */
   adopt(socket: net.Socket): void {
     this.#accept(socket);
-    // TLS reads from the handle by itself.
-    if (this.#options.plain) socket.resume();
+    socket.resume();
   }
 
   /** Stops accepting connections and keeps the open ones. */
@@ -169,44 +172,63 @@ export class Listener {
     socket.once("close", () => this.#sockets.delete(socket));
     const { tls: contexts } = this.#options;
     if (contexts === undefined) this.#options.onSocket(socket);
-    else if (!this.#options.plain) this.#shakeHands(socket, contexts);
     else this.#peek(socket, contexts);
   }
 
-  /** Waits for the first byte, which stays in the socket. */
+  /** Waits for the first byte, which stays in the socket. Until then, a connection takes little memory. */
   #peek(socket: net.Socket, contexts: ServingTls): void {
     const ignore = (): void => undefined;
     const forget = (): void => {
       cancel();
       socket.off("data", onData);
-      socket.off("end", give);
+      socket.off("end", onEnd);
       socket.off("close", forget);
     };
-    const give = (): void => {
+    const give = (error?: string): void => {
       forget();
-      socket.destroy();
+      if (this.#options.plain) socket.destroy();
+      else this.#reject(socket, error);
     };
+    const onEnd = (): void => give();
     const onData = (chunk: Buffer): void => {
       forget();
       socket.pause();
       socket.unshift(chunk);
-      socket.off("error", ignore);
-      if (chunk[0] === handshakeRecord) {
-        this.#shakeHands(socket, contexts);
+      if (chunk[0] === handshakeRecord || !this.#options.plain) {
+        this.#awaitTurn(socket, contexts);
         return;
       }
+      socket.off("error", ignore);
       this.#options.plainClients?.add(socket);
       this.#options.onSocket(socket);
       socket.resume();
     };
-    const cancel = this.#options.clock.after(this.#handshakeMs, give);
+    const cancel = this.#options.clock.after(this.#handshakeMs, () => give("i/o timeout"));
     socket.on("error", ignore);
     socket.on("data", onData);
-    socket.on("end", give);
+    socket.on("end", onEnd);
     socket.on("close", forget);
   }
 
-  #shakeHands(connection: net.Socket, contexts: ServingTls): void {
+  #awaitTurn(connection: net.Socket, contexts: ServingTls): void {
+    let socket = connection;
+    const leave = (): void => this.#handshakes.remove(handshake);
+    const handshake: Handshake = {
+      bytesRead: () => connection.bytesRead,
+      begin: () => {
+        if (connection.readableEnded || !connection.writable) connection.destroy();
+        else socket = this.#shakeHands(connection, contexts).once("secure", leave);
+      },
+      drop: () => {
+        discarded(connection.bytesRead);
+        this.#reject(socket, "too many unfinished handshakes");
+      },
+    };
+    connection.once("close", leave);
+    this.#handshakes.add(handshake);
+  }
+
+  #shakeHands(connection: net.Socket, contexts: ServingTls): tls.TLSSocket {
     const { clock, protocols: ours, refusal } = this.#options;
     contexts.refresh();
     const { secureContext, authorities } = contexts.serverContext();
@@ -242,7 +264,7 @@ export class Listener {
     };
     // An error destroys the socket. It must not end the process while nobody else listens.
     socket.on("error", () => undefined);
-    socket.on("error", onError).on("close", onClose);
+    return socket.on("error", onError).on("close", onClose);
   }
 
   /** Applies the address check to a trusted client. */
@@ -280,13 +302,13 @@ export class Listener {
     });
   }
 
-  #reject(socket: tls.TLSSocket, error: string | undefined): void {
+  #reject(socket: net.Socket, error: string | undefined): void {
     this.#logRejection(socket, error);
     socket.destroy();
   }
 
   /** Without an `error` the client merely disconnected, which is logged at debug level. */
-  #logRejection(socket: tls.TLSSocket, error: string | undefined): void {
+  #logRejection(socket: net.Socket, error: string | undefined): void {
     const { endpoint, logger } = this.#options;
     const fields = {
       "remote-addr": remoteHostPort(socket),
@@ -306,9 +328,9 @@ const refusalBy = (contexts: ServingTls) => (chain: readonly X509Certificate[]) 
 };
 
 /** Empty without a readable certificate. */
-function loggedNames(socket: tls.TLSSocket): Fields {
+function loggedNames(socket: net.Socket): Fields {
   try {
-    const shown = socket.getPeerCertificate();
+    const shown = (socket as Partial<tls.TLSSocket>).getPeerCertificate?.();
     if (shown?.raw === undefined) return {};
     const { ips, dns } = namesOf({
       subjectAltName: shown.subjectaltname?.slice(0, loggedNamesMax),

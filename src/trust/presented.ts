@@ -1,8 +1,7 @@
 /** Reads the certificates that a client presented, in bounded memory (src/trust/DESIGN.md#the-memory-of-refused-chains). */
 import type { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
-import { collectInSteps, exposeCollector } from "../collector/index.ts";
-import { garbageCounter } from "../lib/garbage-counter.ts";
+import { collectInSteps, discardedYoung } from "../collector/index.ts";
 import { encodePem } from "../lib/secrets/pem.ts";
 import type { Authorities } from "./authorities.ts";
 import { chainOf, presentedMax } from "./chain.ts";
@@ -57,12 +56,10 @@ class RefusedCopies {
 const refused = new RefusedCopies();
 
 /** A certificate without a chain is freed by a collection of the young generation. */
-const countSingle = garbageCounter(8 * MiB, () => exposeCollector()({ type: "minor" }));
-
 function single(raw: Buffer): X509Certificate {
   // Node would prefer a PEM block inside the DER, which the certificate's owner may have chosen.
   const cert = new (nodeCrypto().X509Certificate)(encodePem({ label: "CERTIFICATE", bytes: raw }));
-  countSingle(nativeBytesOf(cert));
+  discardedYoung(nativeBytesOf(cert));
   return cert;
 }
 

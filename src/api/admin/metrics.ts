@@ -65,6 +65,7 @@ export class Metrics {
   /** The gRPC server's latency callback. Undefined with --metrics=basic. */
   readonly onHandled: OnHandled | undefined;
   readonly #sources: MetricsSources;
+  #body: Promise<Buffer> | undefined;
   readonly #scrapes = new Map<string, number>([
     ["200", 0],
     ["500", 0],
@@ -98,20 +99,28 @@ export class Metrics {
     this.feed = { ...this.#localFeed(), ...addPeerMetrics(registry, () => this.#localId()) };
   }
 
-  /** The page in Prometheus' text format. */
-  async page(): Promise<{ readonly contentType: string; readonly body: string }> {
+  /** The page in Prometheus' text format. Concurrent scrapes share one, because it takes milliseconds. */
+  async page(): Promise<{ readonly contentType: string; readonly body: Buffer }> {
     this.#scraping++;
     let code = "500";
     try {
-      await this.#sources.refresh?.();
-      const body = await this.registry.metrics();
-      this.#scraped();
+      this.#body ??= this.#render().finally(() => {
+        this.#body = undefined;
+      });
+      const body = await this.#body;
       code = "200";
       return { contentType: this.registry.contentType, body };
     } finally {
       this.#scraping--;
       this.#scrapes.set(code, (this.#scrapes.get(code) ?? 0) + 1);
     }
+  }
+
+  async #render(): Promise<Buffer> {
+    await this.#sources.refresh?.();
+    const text = await this.registry.metrics();
+    this.#scraped();
+    return Buffer.from(text);
   }
 
   #reserveMetrics(): void {

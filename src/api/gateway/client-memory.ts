@@ -1,4 +1,5 @@
 /** Limits the memory that HTTP clients hold with unfinished requests or unread responses. */
+import { discarded } from "../../collector/index.ts";
 
 /** Blocks grow up to this size. A larger piece gets a block of exactly its own size. */
 const blockBytes = 64 * 1024;
@@ -100,14 +101,22 @@ export class HeldBytes {
 
   /** Ends the request or response to free memory for others. */
   giveUp(): void {
+    discarded(this.held);
     this.close();
     this.#end();
   }
 
-  close(): void {
+  /** Empties the buffer. Returns how many bytes it had. */
+  clear(): number {
+    const { length } = this;
     // Free the blocks now. They have aged, so the garbage collector would come late.
     for (const block of this.#blocks) block.buffer.transfer(0);
     this.#drop();
+    return length;
+  }
+
+  close(): void {
+    this.clear();
     this.#isOver = true;
     this.#memory.closed(this);
   }

@@ -2,7 +2,9 @@
  * Serves the gRPC methods as JSON over HTTP and WebSocket. Source: etcd embed/serve.go
  * registerGateway, grpc-gateway v2 runtime (handler.go, errors.go, context.go).
  */
+
 import type { ServerResponse } from "node:http";
+import { discarded } from "../../collector/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { loadServices, ProtoError, type ServiceMethod } from "../../proto/index.ts";
 import { type Method, Room, type SendReceipt, Status } from "../../rpc/index.ts";
@@ -203,7 +205,7 @@ export class Gateway {
       bytes += piece.byteLength;
       if (bytes <= this.#bodyBytesMax) held.push(piece);
       // Keep reading: many clients do not read the response until they have sent everything.
-      else if (held.length > 0) held.take();
+      else discarded(held.clear() + piece.byteLength);
     }
     if (held.isOver) return undefined;
     if (bytes > this.#bodyBytesMax) return this.#tooLarge();

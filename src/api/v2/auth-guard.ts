@@ -3,6 +3,7 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { hexId } from "../../core/types.ts";
 import { textOfBytes } from "../../lib/bytes/byte-text.ts";
 import { fromLatin1 } from "../../lib/bytes/bytes.ts";
+import type { Login } from "../../server/index.ts";
 import type { HttpHead } from "../http/index.ts";
 import { basicLogin } from "../http/index.ts";
 import { commonNameOf } from "../v3/index.ts";
@@ -74,10 +75,16 @@ export class AuthGuard {
     const { name, password } = basicLogin(headers.authorization);
     const user = users.get(name);
     if (user === undefined) return [];
-    return (await this.#verify(user, password, () => !socket.destroyed)) ? user.roles : [];
+    const login = { user: name, host: socket.remoteAddress ?? "" };
+    return (await this.#verify(user, password, login, () => !socket.destroyed)) ? user.roles : [];
   }
 
-  async #verify(user: V2User, password: string, isWaiting: () => boolean): Promise<boolean> {
+  async #verify(
+    user: V2User,
+    password: string,
+    login: Login,
+    isWaiting: () => boolean,
+  ): Promise<boolean> {
     const digest = createHmac("sha256", this.#digestKey).update(password).digest();
     const isAccepted = (): boolean => {
       const accepted = this.#accepted.get(user);
@@ -86,7 +93,14 @@ export class AuthGuard {
     if (isAccepted()) return true;
     // Another request may get the same password accepted while this one waits for bcrypt.
     const isNeeded = (): boolean => isWaiting() && !isAccepted();
-    if (await this.#context.passwords.verify(password, Buffer.from(user.passwordHash), isNeeded)) {
+    if (
+      await this.#context.passwords.verify(
+        password,
+        Buffer.from(user.passwordHash),
+        isNeeded,
+        login,
+      )
+    ) {
       this.#accepted.set(user, digest);
     }
     return isAccepted();

@@ -1,4 +1,5 @@
 /** /v2/keys. */
+import { discarded } from "../../collector/index.ts";
 import { hexId } from "../../core/types.ts";
 import { prefixOf } from "../../core/usage/index.ts";
 import {
@@ -48,7 +49,8 @@ export function keysRoute(
       else if (mayAccess === undefined) served(parsed);
       else {
         // The check may wait for bcrypt.
-        const take = call.keep(parsed, valueBytesOf(parsed));
+        const bytes = valueBytesOf(parsed);
+        const take = call.keep(parsed, bytes);
         mayAccess(
           request,
           call.path.endsWith("/") ? `${key}/` : key,
@@ -56,6 +58,7 @@ export function keysRoute(
           (isAllowed) => {
             const kept = take();
             if (kept === undefined) return;
+            if (!isAllowed) discarded(bytes);
             if (isAllowed) served(kept);
             else sendError(response, v2Error("Unauthorized", "Insufficient credentials"));
           },

@@ -186,6 +186,9 @@ function loginProblem(enabled: boolean, user: User | undefined): LoginProblem | 
   return user.options?.noPassword === true ? "NoPasswordUser" : undefined;
 }
 
+/** A stranger chooses the name, and it can have megabytes. */
+const loggedNameMax = 256;
+
 function refuseLogin(
   ctx: ApiContext,
   name: string,
@@ -193,7 +196,7 @@ function refuseLogin(
   reply: Reply<MessageBytes>,
 ): void {
   if (problem !== "AuthNotEnabled") {
-    ctx.logger.warn("invalid authentication was requested", { user: name });
+    ctx.logger.warn("invalid authentication was requested", { user: name.slice(0, loggedNameMax) });
   }
   reply(new EtcdError(problem));
 }

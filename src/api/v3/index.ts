@@ -13,6 +13,7 @@ import { watchMethods } from "./watch.ts";
 
 export { commonNameOf } from "./access.ts";
 export { uncappedDeletes } from "./kv.ts";
+export { withStrangersBound } from "./strangers.ts";
 export type { ApiContext } from "./types.ts";
 
 /** All methods by their full name, for the rpc server. */

@@ -1,4 +1,5 @@
 /** One call on the server: the handler's API and the state of its HTTP/2 stream. */
+import { discarded } from "../../collector/index.ts";
 import { AssertionError, assert } from "../../lib/assert.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Gzip } from "../compression.ts";
@@ -239,9 +240,9 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   // ---- incoming, called by the connection
 
-  /** Bytes of messages that are incomplete or wait for the handler. */
+  /** Bytes of large headers, and of messages that are incomplete or wait for the handler. */
   get pendingBytes(): number {
-    return this.#inbox?.bytes ?? 0;
+    return this.#ended ? 0 : this.head.heldBytes + (this.#inbox?.bytes ?? 0);
   }
 
   /** True while complete messages wait: the client's window is then not refilled. */
@@ -320,6 +321,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   /** The client reset the stream, or the connection is gone. */
   cancel(reason: CancelReason): void {
+    if (this.heldBytes > 0) discarded(this.heldBytes);
     this.closed = true;
     if (!this.#ended) {
       this.#release(Status.cancelled);

@@ -1,5 +1,6 @@
 /** HEADERS and CONTINUATION (RFC 9113 sections 6.2, 6.10): blocks become requests and trailers. */
 
+import { discarded } from "../../collector/index.ts";
 import { HpackDecoder } from "../http2/hpack.ts";
 import { ErrorCode, Flag, getUint32, maxFrameBytes } from "../http2/wire.ts";
 import type { ServerCall } from "./call.ts";
@@ -27,6 +28,8 @@ export class HeaderBlocks {
   #blockBytes = 0;
   #blockStream = 0;
   #blockEnds = false;
+  /** The unfinished block, in the form in which the account counts a call. */
+  readonly #held = { closed: false, pendingBytes: 0, heldBytes: 0 };
 
   constructor(connection: FrameTarget, faults: Faults, methods: ReadonlyMap<string, MethodEntry>) {
     this.#connection = connection;
@@ -64,7 +67,7 @@ export class HeaderBlocks {
     this.#blockBytes = to - from;
     this.#blockStream = id;
     this.#blockEnds = ends;
-    return true;
+    return this.#hold(this.#blockBytes);
   }
 
   continuation(flags: number, chunk: Buffer, from: number, to: number): boolean {
@@ -76,10 +79,24 @@ export class HeaderBlocks {
     if (this.#blockBytes > most || block.length > maxContinuations) {
       return this.#faults.fatal(ErrorCode.enhanceYourCalm, "a header block too large");
     }
-    if ((flags & Flag.endHeaders) === 0) return true;
+    if ((flags & Flag.endHeaders) === 0) return this.#hold(this.#blockBytes);
     this.#block = undefined;
+    this.#hold(0);
     const whole = Buffer.concat(block, this.#blockBytes);
     return this.#whole(this.#blockStream, this.#blockEnds, whole, 0, whole.length);
+  }
+
+  /** Each byte counts twice, for the pieces and for the block that they will make. */
+  #hold(bytes: number): boolean {
+    const held = this.#held;
+    // No client of etcd needs a second frame, so these bytes are likely to be thrown away.
+    if (bytes > 0) discarded(bytes - held.pendingBytes / 2);
+    held.pendingBytes = 2 * bytes;
+    return this.#connection.account.hold(held) || this.#overdrawn();
+  }
+
+  #overdrawn(): boolean {
+    return this.#faults.fatal(ErrorCode.enhanceYourCalm, "too many bytes of open requests");
   }
 
   #whole(id: number, ends: boolean, chunk: Buffer, from: number, to: number): boolean {
@@ -120,7 +137,8 @@ export class HeaderBlocks {
     if (this.#connection.full) return this.#refuse(id, ErrorCode.refusedStream);
     if (ends && head.contentLength > 0) return this.#refuse(id, ErrorCode.protocolError);
     this.#connection.newCall(id, head, ends);
-    return true;
+    const call = head.heldBytes > 0 ? this.#connection.streams.get(id) : undefined;
+    return call === undefined || this.#connection.account.hold(call) || this.#overdrawn();
   }
 
   #trailers(call: ServerCall, ends: boolean): boolean {

@@ -16,6 +16,8 @@ export interface RequestHead<Method> {
   readonly contentLength: number;
   /** Set when the request is proper HTTP but cannot be served as gRPC. */
   readonly refusal: RequestRefusal | undefined;
+  /** What an open call counts against the limit on held bytes. 0 for a gRPC call with usual headers. */
+  readonly heldBytes: number;
 }
 
 interface RequestRefusal {
@@ -110,7 +112,21 @@ export function parseRequestHead<Method>(
     gzip: grpc.encoding === "gzip" && refusal?.page === undefined,
     contentLength: grpc.contentLength,
     refusal,
+    heldBytes: heldBytesOf(fields, refusal?.page !== undefined),
   };
+}
+
+/** A token of 2 KB and etcd's other headers fit. The limit on calls bounds such headers. */
+const uncountedBytes = 4096;
+/** A string's header, and its places in the lists of fields. */
+const stringOverheadBytes = 48;
+/** Node's two streams for a page, and its handler's state. */
+const pageBytes = 16 * 1024;
+
+function heldBytesOf(fields: readonly string[], isPage: boolean): number {
+  const bytes = fields.reduce((sum, text) => sum + text.length + stringOverheadBytes, 0);
+  if (isPage) return pageBytes + 2 * bytes;
+  return bytes > uncountedBytes ? bytes : 0;
 }
 
 /** Whether the fields are valid trailers: no pseudo-headers and no forbidden fields. */

@@ -1,6 +1,8 @@
 /** The gRPC server: it owns listeners and connections, enforces shared limits and shuts down. */
+
 import type net from "node:net";
 import type tls from "node:tls";
+import { discarded } from "../../collector/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { Gzip } from "../compression.ts";
 import { FrameWriter } from "../http2/frame-writer.ts";
@@ -35,6 +37,8 @@ export interface SparedCalls {
 }
 /** At the call limit, the busiest connection loses one in this many of its calls at a time. */
 const shedPart = 16;
+/** An open stream with its handler. */
+const openCallBytes = 4096;
 const shedLogIntervalMs = 10_000;
 
 /** A new server has no listeners. The options are not validated. */
@@ -329,6 +333,7 @@ export class RpcServer {
       );
     }
     most.shed(calls);
+    discarded(calls * openCallBytes);
     return true;
   }
 

@@ -21,7 +21,7 @@ const waitingMax = 1000;
 const inOrderMax = 4;
 
 /** Users take turns. A host does not get two of a user's turns in a row while another waits. */
-interface Login {
+export interface Login {
   readonly user: string;
   readonly host: string;
 }

@@ -1,0 +1,142 @@
+/** Bounds the memory of TLS handshakes that have begun and not ended (src/tls/DESIGN.md#unfinished-handshakes). */
+import type { Clock } from "../ports/index.ts";
+
+const MiB = 1 << 20;
+/** What OpenSSL and Node keep for a handshake. Parsed certificates take many times their size. */
+export const runningBytesOf = (bytesRead: number): number => (80 << 10) + 16 * bytesRead;
+/** With this much in running handshakes, a new one waits. */
+const runningBytesMax = 32 * MiB;
+/** Running handshakes grow when their certificates arrive. Above this, the largest are dropped. */
+export const grownBytesMax: number = 56 * MiB;
+/** The same for the hellos of those that wait. */
+export const waitingBytesMax: number = 16 * MiB;
+/**
+ * Age is counted in ticks, because the loop reads its sockets between two of them.
+ * So a client does not grow old while this thread is too busy to read its answer.
+ */
+const tickMs = 50;
+export const graceTicks = 10;
+/** While most handshakes stall, the room must turn over as fast as a thread can begin them. */
+export const floodGraceTicks = 3;
+/** So many more handshakes have stalled than ended when a flood is assumed. */
+const floodStalls = 100;
+
+export interface Handshake {
+  /** All that the client has sent. Node reports no progress of a handshake, so this is polled. */
+  readonly bytesRead: () => number;
+  begin(): void;
+  /** Closes the connection. */
+  drop(): void;
+}
+
+interface Seat {
+  bytes: number;
+  readonly sinceTick: number;
+}
+
+/** Handshakes in the order of their arrival, and their memory as last measured. */
+class Room {
+  readonly places = new Map<Handshake, Seat>();
+  bytes = 0;
+  readonly #bytesOf: (handshake: Handshake) => number;
+
+  constructor(bytesOf: (handshake: Handshake) => number) {
+    this.#bytesOf = bytesOf;
+  }
+
+  add(handshake: Handshake, sinceTick: number): void {
+    const bytes = this.#bytesOf(handshake);
+    this.places.set(handshake, { bytes, sinceTick });
+    this.bytes += bytes;
+  }
+
+  remove(handshake: Handshake): void {
+    this.bytes -= this.places.get(handshake)?.bytes ?? 0;
+    this.places.delete(handshake);
+  }
+
+  measure(): void {
+    for (const [handshake, place] of this.places) {
+      const bytes = this.#bytesOf(handshake);
+      this.bytes += bytes - place.bytes;
+      place.bytes = bytes;
+    }
+  }
+
+  drop(handshake: Handshake): void {
+    this.remove(handshake);
+    handshake.drop();
+  }
+
+  dropLargestAbove(bytesMax: number): void {
+    if (this.bytes <= bytesMax) return;
+    for (const [handshake] of [...this.places].sort(([, a], [, b]) => b.bytes - a.bytes)) {
+      if (this.bytes > bytesMax) this.drop(handshake);
+    }
+  }
+}
+
+export class Handshakes {
+  readonly #clock: Pick<Clock, "after">;
+  readonly #running = new Room((it) => runningBytesOf(it.bytesRead()));
+  readonly #waiting = new Room((it) => it.bytesRead());
+  #tick = 0;
+  #isTicking = false;
+  /** Those that were dropped for their age, less those that ended. */
+  #stalls = 0;
+
+  constructor(clock: Pick<Clock, "after">) {
+    this.#clock = clock;
+  }
+
+  /** Begins the handshake now or later, or drops it. */
+  add(handshake: Handshake): void {
+    this.#waiting.add(handshake, this.#tick);
+    this.#admit();
+    this.#keepTicking();
+  }
+
+  /** Call it when the handshake has ended, in whatever way. */
+  remove(handshake: Handshake): void {
+    this.#waiting.remove(handshake);
+    if (this.#running.places.has(handshake) && this.#stalls > 0) this.#stalls--;
+    this.#running.remove(handshake);
+    this.#admit();
+  }
+
+  #admit(): void {
+    for (const handshake of this.#waiting.places.keys()) {
+      if (!this.#makeRoom()) return;
+      this.#waiting.remove(handshake);
+      this.#running.add(handshake, this.#tick);
+      handshake.begin();
+    }
+  }
+
+  /** Drops the oldest handshakes, if they have had their time. */
+  #makeRoom(): boolean {
+    for (const [handshake, { sinceTick }] of this.#running.places) {
+      if (this.#running.bytes < runningBytesMax) return true;
+      const grace = this.#stalls < floodStalls ? graceTicks : floodGraceTicks;
+      if (this.#tick - sinceTick <= grace) return false;
+      this.#stalls = Math.min(this.#stalls + 1, 2 * floodStalls);
+      this.#running.drop(handshake);
+    }
+    return true;
+  }
+
+  #keepTicking(): void {
+    if (this.#isTicking || this.#running.places.size === 0) return;
+    this.#isTicking = true;
+    this.#clock.after(tickMs, () => {
+      this.#isTicking = false;
+      this.#tick++;
+      this.#running.measure();
+      this.#running.dropLargestAbove(grownBytesMax);
+      this.#waiting.measure();
+      this.#waiting.dropLargestAbove(waitingBytesMax);
+      this.#admit();
+      this.#keepTicking();
+    });
+  }
+}

@@ -1,0 +1,102 @@
+// Drawn arrivals, growth and ends of handshakes, against the rules that the queue promises.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  floodGraceTicks,
+  graceTicks,
+  grownBytesMax,
+  type Handshake,
+  Handshakes,
+  runningBytesOf,
+  waitingBytesMax,
+} from "../../src/tls/handshakes.ts";
+import { generator } from "../rpc/conversation.ts";
+
+class Client implements Handshake {
+  state: "waiting" | "running" | "dropped" | "ended" = "waiting";
+  bytes = 1500;
+  ticks = 0;
+  readonly bytesRead = (): number => this.bytes;
+
+  begin(): void {
+    assert.equal(this.state, "waiting");
+    this.state = "running";
+  }
+
+  drop(): void {
+    assert.ok(this.state === "waiting" || this.state === "running");
+    this.state = "dropped";
+  }
+}
+
+function setUp() {
+  let due: (() => void) | undefined;
+  const queue = new Handshakes({
+    after: (_ms, f) => {
+      due = f;
+      return () => undefined;
+    },
+  });
+  const clients: Client[] = [];
+  const those = (state: Client["state"]): Client[] => clients.filter((it) => it.state === state);
+  const arrive = (count: number): void => {
+    const from = clients.length;
+    for (let i = 0; i < count; i++) clients.push(new Client());
+    for (const client of clients.slice(from)) queue.add(client);
+  };
+  const end = (client: Client): void => {
+    client.state = "ended";
+    queue.remove(client);
+  };
+  const tick = (): void => {
+    for (const client of those("running")) client.ticks++;
+    const run = due;
+    due = undefined;
+    run?.();
+  };
+  return { clients, those, arrive, end, tick, isTicking: () => due !== undefined };
+}
+
+test("a burst of clients that answer in time loses none", () => {
+  const { those, arrive, end, tick, isTicking } = setUp();
+  arrive(5000);
+  assert.ok(those("running").length < 500);
+  while (isTicking()) {
+    tick();
+    for (const client of those("running")) if (client.ticks === graceTicks) end(client);
+  }
+  assert.equal(those("ended").length, 5000);
+});
+
+test("a client waits for less than three seconds behind 4,000 that never answer", () => {
+  const { those, arrive, tick } = setUp();
+  arrive(4001);
+  for (let ticks = 0; ticks < 60; ticks++) tick();
+  assert.equal(those("waiting").length, 0);
+});
+
+for (let seed = 1; seed <= 10; seed++) {
+  test(`memory is bounded, the order is kept, and nobody waits for ever: seed ${seed}`, () => {
+    const below = generator(seed);
+    const { clients, those, arrive, end, tick } = setUp();
+    for (let step = 0; step < 40; step++) {
+      arrive(below(300));
+      for (const client of [...those("running"), ...those("waiting")]) {
+        if (below(20) === 0) end(client);
+        else if (below(10) === 0) client.bytes = 20_000 + below(100_000);
+      }
+      tick();
+      const running = those("running").map(({ bytes }) => runningBytesOf(bytes));
+      assert.ok(running.reduce((a, b) => a + b, 0) <= grownBytesMax);
+      assert.ok(those("waiting").reduce((sum, it) => sum + it.bytes, 0) <= waitingBytesMax);
+      const states = clients.map(({ state }) => state);
+      assert.ok(
+        !states.includes("waiting") || states.indexOf("waiting") > states.lastIndexOf("running"),
+      );
+      assert.ok(those("dropped").every(({ bytes, ticks }) => bytes > 1500 || ticks > floodGraceTicks));
+    }
+    for (let step = 0; step < 5000 && those("waiting").length > 0; step++) tick();
+    assert.equal(those("waiting").length, 0);
+  });
+}
