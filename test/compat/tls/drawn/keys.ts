@@ -18,7 +18,10 @@ const generators = {
   Ed448: () => generateKeyPairSync("ed448"),
 };
 
-export type KeyType = keyof typeof generators;
+/** The comparison does not draw these, because they take seconds to generate. */
+const slowGenerators = { "RSA-4096": rsa(4096) };
+
+export type KeyType = keyof typeof generators | keyof typeof slowGenerators;
 export const keyTypes = Object.keys(generators) as KeyType[];
 
 export interface KeyName {
@@ -36,7 +39,7 @@ const generated = new Map<string, KeyPair>();
 /** The same name gives the same keys, because RSA keys are slow to generate. */
 export function keysOf({ owner, type }: KeyName): KeyPair {
   const name = `${owner} ${type}`;
-  const keys = generated.get(name) ?? generators[type]();
+  const keys = generated.get(name) ?? { ...generators, ...slowGenerators }[type]();
   generated.set(name, keys);
   return keys;
 }
