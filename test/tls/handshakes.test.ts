@@ -94,7 +94,9 @@ for (let seed = 1; seed <= 10; seed++) {
       assert.ok(
         !states.includes("waiting") || states.indexOf("waiting") > states.lastIndexOf("running"),
       );
-      assert.ok(those("dropped").every(({ bytes, ticks }) => bytes > 1500 || ticks > floodGraceTicks));
+      assert.ok(
+        those("dropped").every(({ bytes, ticks }) => bytes > 1500 || ticks > floodGraceTicks),
+      );
     }
     for (let step = 0; step < 5000 && those("waiting").length > 0; step++) tick();
     assert.equal(those("waiting").length, 0);

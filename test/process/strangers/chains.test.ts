@@ -14,7 +14,8 @@ async function listenerTrusting(...cas: Certificate[]) {
   const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-chains-"));
   const trustedCaFile = writeText(folder.path, "ca.crt", cas.map(pemOf).join(""));
   const rig = await Rig.start({ ...writePair(folder.path, "own", pairs.member), trustedCaFile });
-  const ask = (pair: Pair) => rig.ask({ ...pair, rejectUnauthorized: false, ciphers: "DEFAULT@SECLEVEL=0" });
+  const ask = (pair: Pair) =>
+    rig.ask({ ...pair, rejectUnauthorized: false, ciphers: "DEFAULT@SECLEVEL=0" });
   /** Afterwards, clients are first judged by their linked chains. */
   const flood = async (): Promise<void> => {
     for (let i = 0; i < 30; i++) assert.equal(await ask(pairs.long), "refused");
