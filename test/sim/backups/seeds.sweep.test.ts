@@ -27,6 +27,7 @@ const onceFailed = [
   "1799093726949",
   "defaults/1799103469222",
   "1799117723617",
+  "weeks/1799119118786",
   "1798791193706",
   "1798791710714",
   "plain/rollbacks/restores/wipes/5",

@@ -161,9 +161,10 @@ function wrongForNewest(
   const wanted = scene.livesOf(name).findLast((life) => ordered.some((it) => it.life === life));
   const given = lives.at(-1) as Life;
   if (wanted === undefined || given.id > wanted.id) return undefined;
-  // A rolled-back data directory may store only after a twin has begun, and then passes for the later one.
+  // A cluster that stores only after a twin has begun passes for the later one. So does a rolled-back
+  // data directory, whose first objects may pass for its parent's.
   const isTwinNamed =
-    given.birth === "rollback" &&
+    (given.birth === "rollback" || firstStoreMs(scene, given) > wanted.startMs) &&
     given.ranBeside(wanted) &&
     isNamed(scene, wanted, attempt.warning);
   if (given !== wanted && !isTwinNamed && !mayPassForLater(scene, given, wanted))
