@@ -50,6 +50,8 @@ for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36",
         await same(membersOf, pair, sent.join("\n"));
         await send(entries.removeMember(id));
       }
+      // HashKV is comparable only above the last compaction.
+      await cluster.at(pair.theirs, (c) => c.kv.put("compared", ""));
       ({ revision } = await same(stateOf, pair, sent.join("\n")));
     }
     t.diagnostic(`accepted: ${[...accepted].sort()}`);
@@ -132,13 +134,12 @@ const membersOf = async ({ cluster }: Client) => (await cluster.memberList()).me
 async function stateOf(client: Client, { endpoint, peerUrl }: Member) {
   // This read is linearizable, so the member has then applied the last request.
   const { revision } = (await client.kv.get("x")).header!;
-  const { hash, compactRevision } = await client.maintenance.hashKv(endpoint, 0);
+  const { hash, compactRevision } = await client.maintenance.hashKv(endpoint, revision);
   const { leases } = await client.lease.leases();
   return {
     revision,
     compactRevision,
-    // HashKV may differ at the revision of a compaction.
-    hash: compactRevision === revision ? undefined : hash,
+    hash,
     leases: new Set(leases.map(({ id }) => id)),
     auth: await authOf(client),
     alarms: (await client.maintenance.alarm(rpcpb.newAlarmRequest())).alarms,
