@@ -4,6 +4,7 @@ import { AssertionError, assert } from "../../lib/assert.ts";
 import { messageOf } from "../../lib/caught.ts";
 import type { Gzip } from "../compression.ts";
 import type { FrameWriter } from "../http2/frame-writer.ts";
+import { maxFrameBytes } from "../http2/wire.ts";
 import { MessageReader, PageReader } from "../message-reader.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {
@@ -196,6 +197,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   fail(code: StatusCode, message: string): void {
     if (this.#ended) return;
+    if (this.#isUnary && this.receivedBytes > maxFrameBytes) discarded(this.receivedBytes);
     this.#finish(code, message);
     if (this.#connection.server.goAwayAfter?.includes(message)) this.goAway();
   }

@@ -38,6 +38,6 @@ for (const nuisance of nuisances) withstands({ needs: "certificate", port: "clie
 // All ports have the same listener.
 for (const port of ["thread", "peer", "metrics", "proxy"] as const) {
   for (const nuisance of [wide, hello]) {
-    withstands({ needs: "certificate", port, limitMiB: 512 }, nuisance);
+    withstands({ needs: "certificate", port, limitMiB: 512 }, { ...nuisance, connections: 1000 });
   }
 }

@@ -62,12 +62,7 @@ const left: Row[] = [
 
 /** These fill the budget for requests, or the limit on calls, before anything is refused. */
 const filling: Row[] = [
-  [
-    "long wrong passwords",
-    1000,
-    () => http2(login("app", long(900 * KiB))),
-    ["client", "thread", "proxy"],
-  ],
+  ["long wrong passwords", 1000, () => http2(login("app", long(900 * KiB))), ["client"]],
   ["long unknown users", 1000, () => http2(login(long(900 * KiB), "wrong")), ["client"]],
   ["forged tokens with large values", 1000, () => http2(put(futureToken, 900 * KiB)), ["client"]],
   [
@@ -89,7 +84,7 @@ const filling: Row[] = [
     "unfinished bodies of HTTP/1",
     1000,
     () => http1("POST /v3/kv/put", ["Content-Length: 2000000"], long(900 * KiB)),
-    ["client", "thread", "metrics", "proxy"],
+    ["client", "metrics", "proxy"],
   ],
   [
     "unfinished headers of HTTP/2",
@@ -107,7 +102,7 @@ const filling: Row[] = [
     "open watches",
     100,
     () => http2({ fields: callFields("Watch/Watch"), ...unfinished }, 2000),
-    ["client", "thread", "proxy"],
+    ["client", "proxy"],
   ],
   [
     "open pages",
@@ -119,7 +114,7 @@ const filling: Row[] = [
     "unfinished messages",
     1000,
     () => http2({ ...put("wrong", 900 * KiB), ...unfinished }),
-    ["client", "thread", "proxy"],
+    ["client", "proxy"],
   ],
 ];
 
