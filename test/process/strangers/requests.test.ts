@@ -51,7 +51,7 @@ const left: Row[] = [
     () => http1("GET /metrics").repeat(1500),
     ["client", "metrics", "proxy"],
   ],
-  ["pipelined requests", 200, () => http1("GET /version").repeat(1500), ["client", "peer"]],
+  ["pipelined requests", 60, () => http1("GET /version").repeat(1500), ["client", "peer"]],
   [
     "unread scrapes of HTTP/2",
     4,
