@@ -2,6 +2,7 @@
 
 import { bitString, integer, item, objectId, sequence, time } from "../../../rigs/der.ts";
 import {
+  attribute,
   type Certificate,
   dnsName,
   encodeCertificate,
@@ -12,6 +13,7 @@ import {
   newAuthority,
   newLeaf,
   serialOf,
+  stringTags,
 } from "../../compat/tls/drawn/certificate.ts";
 import { keyBlock, pem } from "../../compat/tls/drawn/setup.ts";
 
@@ -63,8 +65,11 @@ const wrongIntermediate = newAuthority("wrong intermediate", wrongRoot);
 const stranger = leafBy(wrongIntermediate);
 export const revoked = { ...onlyForGo(leafBy(root)), serial: serialOf("revoked") };
 
+const organization = attribute("2.5.4.10", item(stringTags.utf8, Buffer.from("test")));
+
 export const pairs = {
-  member: pairOf(leafBy(root)),
+  /** The proxy dials with it too, so it may not have a common name. */
+  member: pairOf({ ...leafBy(root), subject: sequence(item(0x31, organization)) }),
   /** The hardest case for a good client: the second check needs its chain. */
   good: pairOf(onlyForGo(leafBy(intermediate)), intermediate),
   wrongCa: pairOf(stranger, wrongIntermediate, wrongRoot),
