@@ -28,6 +28,7 @@ const onceFailed = [
   "defaults/1799103469222",
   "1799117723617",
   "weeks/1799119118786",
+  "1799120537123",
   "1798791193706",
   "1798791710714",
   "plain/rollbacks/restores/wipes/5",

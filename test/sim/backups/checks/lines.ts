@@ -234,6 +234,23 @@ export function hasReusedLine(scene: Scene, { name, report }: Attempt): boolean 
   );
 }
 
+/**
+ * Whether the refusal names a life whose line seems to begin before its parent's. A clock had dated
+ * the parent's objects ahead, and this life's first Job could not list them.
+ */
+export function hasBackdatedLine(scene: Scene, { name, report }: Attempt): boolean {
+  const { clocks, ledger } = scene;
+  return scene.livesOf(name).some((life) => {
+    const first = ledger.backups.find((it) => it.life === life && it.manifest);
+    return (
+      first !== undefined &&
+      first.manifest?.origin?.line === undefined &&
+      clocks.faults.some(({ errorMs, fromMs }) => errorMs > 0 && fromMs < first.storedMs) &&
+      isNamed(scene, life, report.message)
+    );
+  });
+}
+
 /** An earlier life that has clearly kept writing beside `later`, while the window still has both. */
 export function surelyDiverged(scene: Scene, later: Life, atMs: number): Life | undefined {
   const { claims, clocks, ledger, swarm } = scene;

@@ -7,6 +7,7 @@ import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
 import type { StoredBackup, StoredSegment } from "./ledger.ts";
 import {
+  hasBackdatedLine,
   hasResumed,
   hasReturned,
   hasReusedLine,
@@ -144,6 +145,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
   if (target.kind === "newest" && hasUnrelated(scene, name, startMs)) return true;
   if (hasReturned(scene, attempt) || hasSplitLog(scene, attempt)) return true;
+  if (hasBackdatedLine(scene, attempt)) return true;
   const records = ledger.records.filter((it) => it.name === name);
   // Without its record, a history has lost its descent, unless its bases have an ID. A lookup of a revision needs no order of histories.
   const lacksRecord =
