@@ -13,24 +13,28 @@ import type { StateMachine } from "../apply/state-machine.ts";
 export const rangesAtRevisions = ({ success, failure }: rpcpb.TxnRequest): rpcpb.RangeRequest[] =>
   [...success, ...failure].flatMap(({ requestRange: range }) => (range?.revision ? [range] : []));
 
-/** While it has an alarm, etcd 3.5 applies entries without checking their user's permissions. */
+/**
+ * While it has an alarm, etcd 3.5 applies entries without checking their user's permissions. The alarm
+ * alone refuses nothing here, because its end may be committed and not yet applied.
+ */
 export function disputedDuringAlarm(
-  state: StateMachine,
+  { alarms, auth, cluster }: StateMachine,
   request: rpcpb.InternalRaftRequest,
   who: AuthInfo | undefined,
 ): EtcdError | undefined {
-  if (state.alarms.none || !state.auth.store.enabled) return undefined;
-  return state.cluster.clusterVersion === "3.5.0" ? refusalOf(state, request, who) : undefined;
+  if (alarms.none || cluster.clusterVersion !== "3.5.0") return undefined;
+  const denied = deniedTo(who, auth, request);
+  return denied && (refusedByAlarm(alarms, request) ?? denied);
 }
 
 /** Looks at both branches, because the branch is chosen only when the entry is applied. */
 export function disputedTxnError(
-  state: StateMachine,
+  { alarms, auth, kv }: StateMachine,
   txn: rpcpb.TxnRequest,
   who: AuthInfo | undefined,
 ): EtcdError | undefined {
-  const { kv } = state;
-  const refused = refusalOf(state, rpcpb.newInternalRaftRequest({ txn }), who);
+  const request = rpcpb.newInternalRaftRequest({ txn });
+  const refused = refusedByAlarm(alarms, request) ?? deniedTo(who, auth, request);
   if (refused !== undefined) return refused;
   for (const range of rangesAtRevisions(txn)) {
     const code = checkRevision(range, kv.revision, kv.compactRevision);
@@ -39,15 +43,13 @@ export function disputedTxnError(
   return undefined;
 }
 
-/** The error by an alarm or a permission, if this member applied the request now. */
-function refusalOf(
-  { alarms, auth }: StateMachine,
-  request: rpcpb.InternalRaftRequest,
+/** The error by a permission, if this member applied the request now. */
+function deniedTo(
   who: AuthInfo | undefined,
+  auth: StateMachine["auth"],
+  request: rpcpb.InternalRaftRequest,
 ): EtcdError | undefined {
+  if (!auth.store.enabled) return undefined;
   const header = who && { id: 0n, username: who.username, authRevision: who.revision };
-  return (
-    refusedByAlarm(alarms, request) ??
-    (auth.store.enabled ? auth.refuse({ ...request, header }) : undefined)
-  );
+  return auth.refuse({ ...request, header });
 }

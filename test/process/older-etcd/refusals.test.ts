@@ -125,6 +125,25 @@ test("what Quoin rejects does not take effect on etcd 3.5", { skip }, async (t) 
   assert.deepEqual((await cluster.at(old, (c) => c.auth.roleGet("backwards"))).perm, []);
 });
 
+test("a member that has not yet applied the end of an alarm takes a write", { skip }, async (t) => {
+  const cluster = new MixedCluster(t, "etcd35");
+  const [old] = (await cluster.form(2)) as [Member];
+  await cluster.enableAuth();
+  const q = await cluster.add(quoin);
+  await cluster.promote(q, old);
+  const alarm = (action: 1 | 2) =>
+    cluster.at(old, (c) => c.maintenance.alarm(rpcpb.newAlarmRequest({ action, alarm: 1 })));
+  await cluster.at(q, async ({ kv }) => {
+    await alarm(1);
+    await kv.get("k");
+    await assert.rejects(kv.put("k", "v"), /space exceeded/);
+    q.signal("SIGSTOP");
+    await alarm(2);
+    const wake = cluster.revision(old).finally(() => q.signal("SIGCONT"));
+    await Promise.all([kv.put("k", "v"), wake]);
+  });
+});
+
 test("a stored permission without a key grants nothing, as in etcd", { skip }, async (t) => {
   const cluster = new MixedCluster(t, "etcd35-early");
   const [old] = (await cluster.form(1)) as [Member];
