@@ -5,39 +5,46 @@
  */
 
 const replacement = "\ufffd";
-/** With the flag u, the second half of a pair does not match. */
-const escapedByte = /[\udc80-\udcff]/gu;
+const escapeBase = 0xdc00;
 
 export function textOfBytes(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const text = buffer.toString("utf8");
-  if (!text.includes(replacement) || Buffer.from(text).equals(buffer)) return text;
-  let result = "";
-  let validFrom = 0;
+  if (!text.includes(replacement)) return text;
+  // A client of etcd can log megabytes of such bytes, so this makes no string for each of them.
+  const units = Buffer.alloc(2 * buffer.length);
+  let end = 0;
   for (let at = 0; at < buffer.length; ) {
     const length = utf8Length(buffer, at);
-    if (length > 0) at += length;
-    else {
-      if (validFrom < at) result += buffer.toString("utf8", validFrom, at);
-      result += String.fromCharCode(0xdc00 + (buffer[at++] as number));
-      validFrom = at;
-    }
+    const code = length === 0 ? escapeBase + buffer[at]! : codePointAt(buffer, at, length);
+    // Above U+FFFF, UTF-16 takes two surrogates.
+    if (code > 0xffff) end = units.writeUInt16LE(0xd800 + ((code - 0x10000) >> 10), end);
+    end = units.writeUInt16LE(code > 0xffff ? 0xdc00 + (code & 0x3ff) : code, end);
+    at += Math.max(length, 1);
   }
-  return result + buffer.toString("utf8", validFrom);
+  return units.toString("utf16le", 0, end);
 }
 
 export function bytesOfText(text: string): Buffer {
-  if (text.isWellFormed()) return Buffer.from(text);
-  const bytes = Buffer.alloc(Buffer.byteLength(text));
-  let length = 0;
-  let validFrom = 0;
-  for (const { index } of text.matchAll(escapedByte)) {
-    if (validFrom < index) length += bytes.write(text.slice(validFrom, index), length);
-    bytes[length++] = text.charCodeAt(index) - 0xdc00;
-    validFrom = index + 1;
+  const bytes = Buffer.from(text);
+  if (text.isWellFormed()) return bytes;
+  // Each lone surrogate has become the three bytes of U+FFFD. What follows an escape moves up.
+  let end = 0;
+  for (let at = 0, from = 0; at < text.length; at++) {
+    const code = text.codePointAt(at)!;
+    const length = code < 0x80 ? 1 : code < 0x800 ? 2 : code <= 0xffff ? 3 : 4;
+    if (code >= escapeBase + 0x80 && code <= escapeBase + 0xff) bytes[end++] = code - escapeBase;
+    else for (let i = 0; i < length; i++) bytes[end++] = bytes[from + i]!;
+    from += length;
+    if (code > 0xffff) at++;
   }
-  length += bytes.write(text.slice(validFrom), length);
-  return bytes.subarray(0, length);
+  return bytes.subarray(0, end);
+}
+
+function codePointAt(bytes: Buffer, at: number, length: number): number {
+  let code = length === 1 ? bytes[at]! : bytes[at]! & (0x7f >> length);
+  for (let i = 1; i < length; i++) code = (code << 6) | (bytes[at + i]! & 0x3f);
+  return code;
 }
 
 /** The length of the UTF-8 sequence at `at`, or 0 if it is invalid (RFC 3629, section 4). */
