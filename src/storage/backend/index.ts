@@ -6,6 +6,7 @@ export { childOf } from "./identity.ts";
 export { RowImporter } from "./import.ts";
 export { encodeRevisionKey, parseRevisionKey, revKindByte } from "./keys.ts";
 export {
+  counterTooLarge,
   exportedOwnRows,
   identityInBucket,
   metaOfBucket,

@@ -73,12 +73,25 @@ function formatOf({ unfinished, handover, quotas }: BackendMeta): number {
   return unfinished ? unfinishedVersion : formatVersion;
 }
 
-/** Reads rows (keys without the kind's byte). Throws BackendError for a newer or unknown format. */
+/** For the counter in the first eight bytes. etcd counts up to 2^63-1. */
+export const counterTooLarge = (name: string, bytes: Uint8Array): BackendError =>
+  new BackendError(
+    `the database's ${name} is ${Buffer.from(bytes).readBigUInt64BE()}, but Quoin counts only up to ` +
+      "2^53-1. If a restore with --bump-revision has raised it, copy the keys with etcd's `etcdctl make-mirror`",
+  );
+
+/**
+ * Reads rows (keys without the kind's byte). Throws BackendError for a newer or unknown format, and
+ * for a counter that is too large.
+ */
 export function decodeMeta(rows: readonly Row[]): BackendMeta {
   const values = new Map(rows.map(([key, value]) => [Buffer.from(key).toString("latin1"), value]));
   const number = (name: string): number => {
     const value = values.get(name);
-    return value === undefined || value.byteLength < 8 ? 0 : readU64(value, 0);
+    if (value === undefined || value.byteLength < 8) return 0;
+    const counter = readU64(value, 0);
+    if (!Number.isSafeInteger(counter)) throw counterTooLarge(name, value);
+    return counter;
   };
   const format = values.get("quoin_format")?.[0] ?? formatVersion;
   if (format > quotasVersion) {

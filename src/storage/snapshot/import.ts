@@ -6,6 +6,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Engine, LoadEngine, Row } from "../../ports/index.ts";
 import {
   type BackendMeta,
+  counterTooLarge,
   identityInBucket,
   metaOfBucket,
   parseRevisionKey,
@@ -198,6 +199,8 @@ class Import {
       if (id === undefined) {
         throw damaged(this.#name, `${Buffer.from(key).toString("hex")} is not a revision key`);
       }
+      // In a stream, the revisions arrive before the meta rows that would show this.
+      if (!Number.isSafeInteger(id.main)) throw counterTooLarge("revision", key);
       try {
         this.#changes.history?.add(id.main as Revision, id.sub, id.tombstone, value);
       } catch (error) {

@@ -207,3 +207,15 @@ test("importArrival refuses a damaged or cut stream, unless the file gives the s
   }
   assert.ok(refusals > 20, `${refusals} refusals`);
 });
+
+test("a snapshot that was bumped beyond revision 2^53 is refused with its revision", async () => {
+  const [bumped, value] = row(2 ** 60, 0, "k");
+  const bolt = await makeBolt([
+    ["key", [...manyRows, [bumped, value]]],
+    ["meta", [[Buffer.from("scheduledCompactRev"), bumped]]],
+  ]);
+  const refusal = /is 1152921504606846976, but Quoin counts only up to 2\^53-1/;
+  await assert.rejects(fromFile(bolt), refusal);
+  await assert.rejects(fromStream(inPieces(bolt, 30_000)), refusal);
+  await assert.rejects(fromFile(await boltOf([[bumped, value]])), refusal);
+});
