@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../rigs/fast-check.ts";
 import { decodeDeepTxnEntry } from "../../src/proto/deep-txn.ts";
-import { rpcpb } from "../../src/proto/index.ts";
+import { decodeLogEntry, rpcpb, sizeU32, Writer } from "../../src/proto/index.ts";
 import { bytes, type Fixture, lease, newFixture, put, settle } from "../core/mvcc/fixture.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
@@ -40,4 +40,24 @@ test("a flattened txn writes the same rows as the nested one, also in turns", ()
     assert.deepEqual([atOnce, inTurns], [expected, expected]);
   });
   fc.assert(property, { numRuns: 300 });
+});
+
+test("an entry whose txn is 50,000 levels deep is applied", () => {
+  const success = [rpcpb.newRequestOp({ requestPut: put("deep") })];
+  const parts = [rpcpb.encodeTxnRequest(rpcpb.newTxnRequest({ success }))];
+  let length = parts[0]!.length;
+  const wrapInField = (number: number): void => {
+    const writer = new Writer(1 + sizeU32(length));
+    writer.u32((number << 3) | 2);
+    writer.u32(length);
+    parts.push(writer.bytes);
+    length += writer.bytes.length;
+  };
+  for (let level = 0; level < 50_000; level++) for (const field of [4, 2]) wrapInField(field);
+  wrapInField(6);
+  const { txn } = decodeLogEntry(Buffer.concat(parts.reverse()));
+  const expected = rowsAfter((f) => f.store.put(put("deep")));
+  const atOnce = rowsAfter((f) => f.store.txn(txn!));
+  const inTurns = rowsAfter((f) => [...f.store.writeInTurns({ txn: txn! }, 1000, {})]);
+  assert.deepEqual([atOnce, inTurns], [expected, expected]);
 });

@@ -2,14 +2,17 @@
 // other requests, and FUZZ_COUNT more.
 
 import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { type Member, quoin } from "../../../rigs/members/member.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { bytesOfText } from "../../../src/lib/bytes/byte-text.ts";
-import { Reader, rpcpb } from "../../../src/proto/index.ts";
+import { toLatin1 } from "../../../src/lib/bytes/bytes.ts";
+import { leasepb, Reader, rpcpb } from "../../../src/proto/index.ts";
 import { authOf, MixedCluster, rootUser, needsGo as skip } from "../../process/older-etcd/rig.ts";
 import { call, type Outcome } from "../edges/pair.ts";
 import { bytesField } from "../edges/raw.ts";
@@ -62,17 +65,48 @@ for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36",
     await same(stateOf, pair, "a restart");
   });
 
-  test(`Quoin applies a txn of etcd ${version} at any depth`, { skip }, async (t) => {
+  test(`Quoin applies a txn of etcd ${version} that it would not take`, { skip }, async (t) => {
     const { cluster, pair, session } = await formPair(t, tool, ["--max-txn-ops=100000"]);
-    for (const depth of [1001, version === "3.7" ? 4990 : 6000]) {
-      const { code, text } = await call(session, "/etcdserverpb.KV/Txn", deepTxn(depth));
-      assert.equal(code, 0, text);
-      await cluster.assertAgreement();
-      assert.equal((await cluster.at(pair.ours, (c) => c.kv.get(`deep/${depth}`))).count, 1);
-    }
-    await same(stateOf, pair, "the txns");
+    // etcd's time grows with the square of the depth, so test/proto/deep-txn.test.ts goes deeper.
+    const { code, text } = await call(session, "/etcdserverpb.KV/Txn", deepTxn(1001));
+    assert.equal(code, 0, text);
+    await cluster.assertAgreement();
+    assert.equal((await cluster.at(pair.ours, (c) => c.kv.get("deep/1001"))).count, 1);
+    await same(stateOf, pair, "the txn");
   });
 }
+
+test("etcd's checkpoint of a lease is applied", { skip }, async (t) => {
+  const cluster = new MixedCluster(t, "etcd36");
+  const gates = "--feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true";
+  const [theirs] = (await cluster.form(1, [gates, "--snapshot-catchup-entries=10"])) as [Member];
+  const { id } = await cluster.at(theirs, (c) => c.lease.grant(9_000_000_000));
+  await theirs.stop();
+  // etcd logs a checkpoint after five minutes, or at the renewal of a lease that has one.
+  const database = join(theirs.dataDir, "member", "snap", "db");
+  const row = (ttl: number, remainingTtl: number): string =>
+    toLatin1(leasepb.encodeLease({ id, ttl, remainingTtl }));
+  const granted = row(9_000_000_000, 0);
+  const checkpointed = row(9000, 600);
+  assert.equal(checkpointed.length, granted.length);
+  const rows = readFileSync(database, "latin1").split(granted);
+  writeFileSync(database, rows.join(checkpointed), "latin1");
+  theirs.start();
+  await cluster.dropLog();
+  const ours = await cluster.add(quoin, true, [gates]);
+  await cluster.promote(ours, theirs);
+  // A new leader starts the lease's timer from the last checkpoint.
+  const leadUntilTtlIs = async (seconds: number): Promise<void> => {
+    await cluster.lead(ours);
+    await cluster.retry(`a TTL of about ${seconds}`, ours, async ({ lease }) => {
+      return Math.abs((await lease.timeToLive(id)).ttl - seconds) < 300;
+    });
+  };
+  await leadUntilTtlIs(600);
+  await cluster.lead(theirs);
+  await cluster.retry("a renewal", theirs, (c) => c.lease.keepAliveOnce(id));
+  await leadUntilTtlIs(9000);
+});
 
 async function formPair(t: TestContext, tool: string, etcdFlags: readonly string[] = []) {
   const cluster = new MixedCluster(t, tool);

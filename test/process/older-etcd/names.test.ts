@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
+import { until } from "../../../rigs/until.ts";
 import { authOf, MixedCluster, needsGo as skip } from "./rig.ts";
 
 /** The client sends U+DC00 + byte as that byte. */
@@ -68,6 +69,27 @@ test("such names arrive by log and snapshot, and root deletes them", { skip }, a
     ["m\\xf6ller", ["b\\x80"]],
     ["root", ["b\\x80", "b\u{10000}", "root"]],
   ]);
+});
+
+test("a member's name that is not UTF-8 is stored as etcd stores it", { skip }, async (t) => {
+  const cluster = new MixedCluster(t, "etcd36");
+  const [theirs] = (await cluster.form(1)) as [Member];
+  const ours = await cluster.add(quoin);
+  await cluster.promote(ours, theirs);
+  await theirs.stop();
+  // Node cannot pass such an argument.
+  const script = String.raw`exec "$0" "$@" --name="$(printf 'm\374\360\237')"`;
+  theirs.start({
+    program: { name: "etcd", command: ["sh", "-c", script, ...cluster.etcd.command] },
+  });
+  const namesAt = async ({ peerUrl }: Member): Promise<string[]> => {
+    const members = (await (await fetch(`${peerUrl}/members`)).json()) as { name: string }[];
+    return members.map(({ name }) => name).sort();
+  };
+  const expected = ["m\ufffd\ufffd\ufffd", ours.name];
+  for (const m of [theirs, ours]) {
+    await until(`the name at ${m.name}`, async () => String(await namesAt(m)) === String(expected));
+  }
 });
 
 test("such a name stays out of the log while etcd 3.7 is a member", { skip }, async (t) => {
