@@ -26,12 +26,16 @@ import {
   errorBody,
   grpcHeaders,
   notJson,
+  notUtf8,
   overfull,
   refuse,
   StreamAnswer,
   tooLong,
 } from "./responses.ts";
 import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websocket.ts";
+
+// An import would also load the module's lazy exports, such as File and Blob.
+const { isUtf8 } = process.getBuiltinModule("node:buffer");
 
 interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
@@ -209,7 +213,9 @@ export class Gateway {
     }
     if (held.isOver) return undefined;
     if (bytes > this.#bodyBytesMax) return this.#tooLarge();
-    return this.#toWire(method, held.take().toString("utf8"));
+    const body = held.take();
+    // Decoding would put U+FFFD into a name, which may then mean another user.
+    return isUtf8(body) ? this.#toWire(method, body.toString("utf8")) : notUtf8;
   }
 
   /**

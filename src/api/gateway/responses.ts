@@ -22,6 +22,11 @@ export const notJson = (error: unknown): LocalFailure => ({
   message: `the answer cannot be encoded as JSON: ${messageOf(error)}`,
 });
 
+export const notUtf8: LocalFailure = {
+  code: Status.invalidArgument,
+  message: "the request has invalid UTF-8; JSON must be in UTF-8",
+};
+
 export const tooLong = (bytes: number): LocalFailure => ({
   code: Status.resourceExhausted,
   message: `the answer of ${bytes} bytes is too large for JSON; ask for less (limit, keys_only), or use gRPC`,

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcd, type Member, quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
+import { bytesOfText } from "../../../src/lib/bytes/byte-text.ts";
 import { authOf, MixedCluster, needsGo as skip } from "./rig.ts";
 
 /** The client sends U+DC00 + byte as that byte. */
@@ -106,5 +107,10 @@ test("such a name stays out of the log while etcd 3.7 is a member", { skip }, as
 
   const remove = () => cluster.at(ours, (c) => c.auth.userDelete("m\\xfcller"));
   await assert.rejects(remove(), /not UTF-8.*\[member m1 runs etcd 3\.7/);
+  for (const m of cluster.members) {
+    const body = bytesOfText(`{"name":"${role}"}`);
+    const answer = await fetch(`${m.endpoint}/v3/auth/role/add`, { method: "POST", body });
+    assert.match(`${answer.status} ${await answer.text()}`, /^400 .*invalid UTF-8/, m.name);
+  }
   await cluster.assertAgreement();
 });
