@@ -15,10 +15,11 @@ export const waitingBytesMax: number = 16 * MiB;
  * So a client does not grow old while this thread is too busy to read its answer.
  */
 const tickMs = 50;
-export const graceTicks = 10;
+/** Enough for two round trips over a satellite, or for a lost packet. */
+export const graceTicks = 40;
 /** While most handshakes stall, the room must turn over as fast as a thread can begin them. */
 export const floodGraceTicks = 3;
-/** So many more handshakes have stalled than ended when a flood is assumed. */
+/** So many more handshakes have stalled than succeeded when a flood is assumed. */
 const floodStalls = 100;
 
 export interface Handshake {
@@ -82,7 +83,7 @@ export class Handshakes {
   readonly #waiting = new Room((it) => it.bytesRead());
   #tick = 0;
   #isTicking = false;
-  /** Those that were dropped for their age, less those that ended. */
+  /** Slow handshakes that failed, less those that succeeded, since the room was last empty. */
   #stalls = 0;
 
   constructor(clock: Pick<Clock, "after">) {
@@ -97,11 +98,23 @@ export class Handshakes {
   }
 
   /** Call it when the handshake has ended, in whatever way. */
-  remove(handshake: Handshake): void {
+  remove(handshake: Handshake, outcome: "trusted" | "failed"): void {
+    const seat = this.#running.places.get(handshake);
+    if (seat !== undefined && outcome === "trusted") this.#countStalls(-1);
+    // A stranger who leaves just before the end of the grace has stalled too.
+    else if (seat !== undefined && this.#ageOf(seat) > floodGraceTicks) this.#countStalls(1);
     this.#waiting.remove(handshake);
-    if (this.#running.places.has(handshake) && this.#stalls > 0) this.#stalls--;
     this.#running.remove(handshake);
     this.#admit();
+    if (this.#running.places.size === 0) this.#stalls = 0;
+  }
+
+  #ageOf({ sinceTick }: Seat): number {
+    return this.#tick - sinceTick;
+  }
+
+  #countStalls(more: number): void {
+    this.#stalls = Math.max(0, Math.min(this.#stalls + more, 2 * floodStalls));
   }
 
   #admit(): void {
@@ -115,11 +128,11 @@ export class Handshakes {
 
   /** Drops the oldest handshakes, if they have had their time. */
   #makeRoom(): boolean {
-    for (const [handshake, { sinceTick }] of this.#running.places) {
+    for (const [handshake, seat] of this.#running.places) {
       if (this.#running.bytes < runningBytesMax) return true;
       const grace = this.#stalls < floodStalls ? graceTicks : floodGraceTicks;
-      if (this.#tick - sinceTick <= grace) return false;
-      this.#stalls = Math.min(this.#stalls + 1, 2 * floodStalls);
+      if (this.#ageOf(seat) <= grace) return false;
+      this.#countStalls(1);
       this.#running.drop(handshake);
     }
     return true;

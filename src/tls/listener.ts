@@ -212,23 +212,23 @@ export class Listener {
 
   #awaitTurn(connection: net.Socket, contexts: ServingTls): void {
     let socket = connection;
-    const leave = (): void => this.#handshakes.remove(handshake);
+    const onTrusted = (): void => this.#handshakes.remove(handshake, "trusted");
     const handshake: Handshake = {
       bytesRead: () => connection.bytesRead,
       begin: () => {
         if (connection.readableEnded || !connection.writable) connection.destroy();
-        else socket = this.#shakeHands(connection, contexts).once("secure", leave);
+        else socket = this.#shakeHands(connection, contexts, onTrusted);
       },
       drop: () => {
         discarded(connection.bytesRead);
         this.#reject(socket, "too many unfinished handshakes");
       },
     };
-    connection.once("close", leave);
+    connection.once("close", () => this.#handshakes.remove(handshake, "failed"));
     this.#handshakes.add(handshake);
   }
 
-  #shakeHands(connection: net.Socket, contexts: ServingTls): tls.TLSSocket {
+  #shakeHands(connection: net.Socket, contexts: ServingTls, onTrusted: () => void): tls.TLSSocket {
     const { clock, protocols: ours, refusal } = this.#options;
     contexts.refresh();
     const { secureContext, authorities } = contexts.serverContext();
@@ -246,8 +246,9 @@ export class Listener {
     };
     const socket = acceptTls(connection, settings, (problem) => {
       stopWaiting();
-      if (problem !== undefined) this.#refuse(socket, problem.message, alertFor(problem));
-      else this.#check(socket).catch((error) => this.#reject(socket, messageOf(error)));
+      if (problem !== undefined) return this.#refuse(socket, problem.message, alertFor(problem));
+      onTrusted();
+      this.#check(socket).catch((error) => this.#reject(socket, messageOf(error)));
     });
     // Reading the address caches it, so it can be logged after the connection closes.
     void socket.remoteAddress;

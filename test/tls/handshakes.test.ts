@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   floodGraceTicks,
-  graceTicks,
   grownBytesMax,
   type Handshake,
   Handshakes,
@@ -45,9 +44,9 @@ function setUp() {
     for (let i = 0; i < count; i++) clients.push(new Client());
     for (const client of clients.slice(from)) queue.add(client);
   };
-  const end = (client: Client): void => {
+  const end = (client: Client, outcome: "trusted" | "failed" = "trusted"): void => {
     client.state = "ended";
-    queue.remove(client);
+    queue.remove(client, outcome);
   };
   const tick = (): void => {
     for (const client of those("running")) client.ticks++;
@@ -58,22 +57,43 @@ function setUp() {
   return { clients, those, arrive, end, tick, isTicking: () => due !== undefined };
 }
 
-test("a burst of clients that answer in time loses none", () => {
+test("a burst of clients that answer within two seconds loses none", () => {
   const { those, arrive, end, tick, isTicking } = setUp();
   arrive(5000);
   assert.ok(those("running").length < 500);
   while (isTicking()) {
     tick();
-    for (const client of those("running")) if (client.ticks === graceTicks) end(client);
+    for (const client of those("running")) if (client.ticks === 40) end(client);
   }
   assert.equal(those("ended").length, 5000);
 });
 
-test("a client waits for less than three seconds behind 4,000 that never answer", () => {
+test("a client waits for less than five seconds behind 4,000 that never answer", () => {
   const { those, arrive, tick } = setUp();
   arrive(4001);
-  for (let ticks = 0; ticks < 60; ticks++) tick();
+  for (let ticks = 0; ticks < 100; ticks++) tick();
   assert.equal(those("waiting").length, 0);
+});
+
+test("strangers who leave just in time keep nobody waiting for longer", () => {
+  const { those, arrive, end, tick } = setUp();
+  arrive(4001);
+  for (let ticks = 0; ticks < 100; ticks++) {
+    tick();
+    for (const client of those("running")) if (client.ticks === 39) end(client, "failed");
+  }
+  assert.equal(those("waiting").length, 0);
+});
+
+test("a flood that is over costs no slow client its handshake", () => {
+  const { those, arrive, end, tick } = setUp();
+  arrive(1000);
+  while (those("waiting").length > 0) tick();
+  for (const client of those("running")) end(client, "failed");
+  const dropped = those("dropped").length;
+  arrive(1000);
+  for (let ticks = 0; ticks < 40; ticks++) tick();
+  assert.equal(those("dropped").length, dropped);
 });
 
 for (let seed = 1; seed <= 10; seed++) {
