@@ -7,6 +7,7 @@ import { nodeCrypto } from "./node.ts";
 export class Authorities {
   readonly #read: () => readonly string[];
   #certificates: readonly X509Certificate[] | undefined;
+  #hasRing: boolean | undefined;
 
   /** `read` returns the same PEM texts that OpenSSL was given. */
   constructor(read: () => readonly string[]) {
@@ -17,6 +18,24 @@ export class Authorities {
     this.#certificates ??= this.#read().flatMap(authoritiesIn);
     return this.#certificates;
   }
+
+  /** Whether some of them may have signed each other, so that following their issuers has no end. */
+  get hasRing(): boolean {
+    this.#hasRing ??= formRing(this.certificates.filter((ca) => !ca.checkIssued(ca)));
+    return this.#hasRing;
+  }
+}
+
+/** OpenSSL ignores case and some spaces when it compares names. */
+const folded = (name: string | undefined): string =>
+  (name ?? "").toLowerCase().replace(/[\s\\]/g, "");
+
+/** Takes away those whose issuer is not among the others. A ring is what never goes. */
+function formRing(cas: readonly X509Certificate[]): boolean {
+  const left = cas.filter((ca) =>
+    cas.some((other) => other !== ca && folded(other.subject) === folded(ca.issuer)),
+  );
+  return left.length > 0 && (left.length === cas.length || formRing(left));
 }
 
 /**

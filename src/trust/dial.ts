@@ -49,7 +49,7 @@ function identityProblem(host: string, shown: PeerCertificate): Error | undefine
  * that was written to it is sent. Wait for `onTrusted`, because `secureConnect` comes either way.
  */
 export function connectTls(options: DialOptions, onTrusted?: () => void): TLSSocket {
-  const socket = nodeTls().connect(leaveVerdictToUs(options));
+  const socket = showOnlyLeaf(nodeTls().connect(leaveVerdictToUs(options)));
   return socket.once("secureConnect", () => {
     if (judge(socket, options) === undefined) onTrusted?.();
   });
@@ -65,9 +65,19 @@ export function verifyingAgent(agentOptions: AgentOptions & DialOptions = {}): A
     const socket = connect(leaveVerdictToUs(options), (error, tunnelled) =>
       done?.(error ?? judge(tunnelled as TLSSocket, options) ?? null, tunnelled),
     );
-    return socket?.prependOnceListener("secureConnect", () => judge(socket as TLSSocket, options));
+    const secure = socket && showOnlyLeaf(socket as TLSSocket);
+    return secure?.prependOnceListener("secureConnect", () => judge(secure, options));
   };
   return agent;
+}
+
+/**
+ * For its check of names, Node asks for the server's certificate with all issuers. That call never
+ * returns if two trusted CAs have signed each other. The check needs no issuer.
+ */
+function showOnlyLeaf(socket: TLSSocket): TLSSocket {
+  const { getPeerCertificate } = nodeTls().TLSSocket.prototype;
+  return Object.assign(socket, { getPeerCertificate: () => getPeerCertificate.call(socket) });
 }
 
 /** The CAs to judge by. Undefined if Node decides alone, or if nothing is verified. */

@@ -79,7 +79,7 @@ export function judgePresented(
   problemOf: (chain: readonly X509Certificate[]) => Error | undefined,
 ): Error | undefined {
   if (refused.bytes >= refusedBytesMax) {
-    const problem = problemOf(linkedChain(socket, authorities.certificates));
+    const problem = problemOf(linkedChain(socket, authorities));
     if (problem !== undefined) return problem;
   }
   const chain = chainOf(socket.getPeerX509Certificate() as X509Certificate);
@@ -91,11 +91,13 @@ export function judgePresented(
 }
 
 /** The leaf, and those presented certificates that OpenSSL links to it by names and key identifiers. */
-function linkedChain(socket: TLSSocket, trusted: readonly X509Certificate[]): X509Certificate[] {
+function linkedChain(
+  socket: TLSSocket,
+  { certificates: trusted, hasRing }: Authorities,
+): X509Certificate[] {
   const chain: X509Certificate[] = [];
   // Node follows the issuers among the trusted CAs too, and never returns if two have signed each other.
-  const mayLoop = trusted.filter((ca) => !ca.checkIssued(ca)).length > 1;
-  let next = socket.getPeerCertificate(!mayLoop) as DetailedPeerCertificate | undefined;
+  let next = socket.getPeerCertificate(!hasRing) as DetailedPeerCertificate | undefined;
   while (next !== undefined && chain.length <= presentedMax) {
     const { raw, issuerCertificate }: DetailedPeerCertificate = next;
     // The client may not have presented these.

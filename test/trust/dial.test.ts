@@ -21,7 +21,9 @@ import { askPeer } from "../../src/peer/requests.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import { openTunnel } from "../../src/plugin/tunnel.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
-import { pemDialOptions } from "../../src/trust/index.ts";
+import { connectTls, pemDialOptions, verifyingAgent } from "../../src/trust/index.ts";
+import { newAuthority } from "../compat/tls/drawn/certificate.ts";
+import { leafBy, pairOf, pemOf } from "../process/strangers/chains.ts";
 import { files, recordingLogger } from "../tls/rig.ts";
 
 const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-dial-"));
@@ -35,7 +37,11 @@ async function listen(server: Server): Promise<number> {
 }
 
 /** It offers sessions for resumption, and closes each connection after one response. */
-async function startServer(t: TestContext, { cert, key }: Issued, maxVersion: tls.SecureVersion) {
+async function startServer(
+  t: TestContext,
+  { cert, key }: Pick<Issued, "cert" | "key">,
+  maxVersion: tls.SecureVersion,
+) {
   const seen = { requests: 0, resumed: 0, closed: 0 };
   const server = tls.createServer({ cert, key, maxVersion }, (socket) => {
     if (socket.isSessionReused()) seen.resumed++;
@@ -140,3 +146,15 @@ for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
     assert.equal(seen.resumed, 1);
   });
 }
+
+test("a dial ends although two trusted CAs have signed each other", async (t) => {
+  const one = newAuthority("one");
+  const other = newAuthority("other", one);
+  one.issuer = other;
+  const { port } = await startServer(t, pairOf(leafBy(one)), "TLSv1.3");
+  const options = pemDialOptions({ ca: pemOf(one) + pemOf(other) });
+  await ask({ port, agent: verifyingAgent(options) });
+  const socket = connectTls({ ...options, host, port });
+  await once(socket, "secureConnect");
+  assert.ok(socket.destroy().authorized);
+});

@@ -46,6 +46,15 @@ test("four certificates of RSA 4096 with 400 names each pass both checks, also i
   }
 });
 
+test("several trusted intermediates change no verdict in a flood", async () => {
+  const upper = newAuthority("upper", root);
+  const middle = newAuthority("middle", upper);
+  const lower = newAuthority("lower", middle);
+  await using listener = await listenerTrusting(root, upper, middle);
+  await listener.flood();
+  assert.equal(await listener.ask(pairOf(onlyForGo(leafBy(lower)), lower)), "served");
+});
+
 test("two trusted CAs that have signed each other do not stop the listener in a flood", async () => {
   const one = newAuthority("one");
   const other = newAuthority("other", one);
