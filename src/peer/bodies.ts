@@ -6,6 +6,8 @@ import { readAll } from "../ports/index.ts";
 
 /** For all unfinished bodies but the one that is growing, which has its route's limit. */
 const othersBytesMax = 32 << 20;
+/** So many are never closed. A leader posts four at once, and one entry may be larger than the limit. */
+const sparedBodies = 8;
 
 export class Bodies {
   /** The bytes of each unfinished body. The one that has been silent for longest comes first. */
@@ -22,7 +24,7 @@ export class Bodies {
     for await (const piece of request as AsyncIterable<Buffer>) {
       this.#forget(request);
       for (const [other, otherBytes] of this.#held) {
-        if (this.#bytes <= othersBytesMax) break;
+        if (this.#bytes <= othersBytesMax || this.#held.size < sparedBodies) break;
         this.#forget(other);
         other.destroy();
         discarded(otherBytes);
