@@ -10,9 +10,11 @@ import { defaultThreads } from "./threads/index.ts";
 const MiB = 1024 * 1024;
 /** File descriptors reserved for files, peers and RocksDB (etcd: reservedInternalFDNum). */
 const reservedDescriptors = 150;
-/** A connection takes about 30 KB, and an open stream 4 KB. All together must fit beside the rest. */
-const memoryBytesPerConnection = 64 * 1024;
-const memoryBytesPerCall = 16 * 1024;
+/** What a member needs without clients. Only clients that would not fit beside it are refused. */
+const ownBytes = 256 * MiB;
+const connectionBytes = 32 * 1024;
+/** An open stream takes 4 KB of V8's heap, which gets half of the memory. */
+const callBytes = 8 * 1024;
 const fewestConnections = 64;
 /** The value of --max-concurrent-streams that means no limit, and etcd's default. */
 const noLimit = 2 ** 32 - 1;
@@ -22,6 +24,8 @@ export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): Rp
   const memory = memoryBytes ?? Number.POSITIVE_INFINITY;
   const share = (most: number, least: number, part: number): number =>
     Math.floor(Math.min(most, Math.max(least, memory / part)));
+  const fitting = (most: number, least: number, eachBytes: number): number =>
+    Math.floor(Math.min(most, Math.max(least, (memory - ownBytes) / eachBytes)));
   return {
     ...defaultLimits,
     receiveMessageBytes: c.maxRequestBytes + 512 * 1024,
@@ -31,11 +35,11 @@ export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): Rp
     keepAliveTimeoutMs: c.grpcKeepAliveTimeoutMs,
     serverQueueBytes: share(defaultLimits.serverQueueBytes, 128 * MiB, 4),
     serverHeldBytes: share(defaultLimits.serverHeldBytes, 64 * MiB, 8),
-    calls: share(defaultLimits.calls, defaultLimits.concurrentStreams, memoryBytesPerCall),
+    calls: fitting(defaultLimits.calls, defaultLimits.concurrentStreams, callBytes),
     connections: Math.max(
       fewestConnections,
       Math.min(
-        share(defaultLimits.connections, 4096, memoryBytesPerConnection),
+        fitting(defaultLimits.connections, 4096, connectionBytes),
         openFilesLimit() - reservedDescriptors,
       ),
     ),
