@@ -148,7 +148,7 @@ function dialOptions({ ca, cert, key, insecureSkipVerify }: TlsOptions, name: st
 
 /** A server without TLS usually closes the connection during the handshake. */
 const closedInHandshake =
-  "the server closed the connection in the TLS handshake; if it does not use TLS, connect with http://";
+  "the server closed the connection in the TLS handshake; if it does not use TLS, connect with http://, and otherwise its log may say why";
 
 function startTls(options: DialOptions, done: (outcome: Socket | Error) => void): Socket {
   const secured = connectTls(options, () => {

@@ -1,5 +1,6 @@
 /** Reads a data directory that etcd wrote, without changing it (DESIGN.md#what-is-taken-from-where). */
 import { dirname } from "node:path";
+import { shownName } from "../../core/auth/index.ts";
 import {
   Cluster,
   clusterFromRows,
@@ -20,6 +21,7 @@ import {
   SnapshotRevisions,
   Snapshotter,
   stateBuckets,
+  userOfRow,
 } from "../../storage/snapshot/index.ts";
 import {
   readLog,
@@ -61,6 +63,8 @@ export interface EtcdFolder {
   readonly hasAlarms: boolean;
   /** The rules that came with a snapshot of Quoin. etcd keeps their row, and ignores it. */
   readonly quotas: Uint8Array | undefined;
+  /** The users whose names are not UTF-8, as clients see them. */
+  readonly lockedOutUsers: readonly string[];
   /** True if no member has led the cluster since a restore wrote the folder. */
   readonly isRestored: boolean;
   /** The v2 store after the last entry. Undefined if it has no data. */
@@ -76,6 +80,7 @@ interface Database {
   readonly cluster: Cluster;
   readonly hasAlarms: boolean;
   readonly quotas: Uint8Array | undefined;
+  readonly lockedOutUsers: readonly string[];
 }
 
 const startEtcd = "start etcd on it again";
@@ -128,7 +133,7 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
   if (cluster.isRemoved(nodeId)) {
     throw cannotConvert(o, `member ${hexId(nodeId)} was removed from its cluster`);
   }
-  const { path, bytes, hasAlarms, quotas } = database;
+  const { path, bytes, hasAlarms, quotas, lockedOutUsers } = database;
   if (isRestored) checkQuotas(path, quotas);
   const usesV2 = store?.hasData || entries.some(({ data }) => writesV2Data(data));
   const atMarker = { members: [], removed: [], ...store, clusterId, clusterVersion: undefined };
@@ -138,6 +143,7 @@ export async function readEtcdFolder(o: FolderPaths, p: FolderPorts): Promise<Et
     cluster,
     hasAlarms,
     quotas,
+    lockedOutUsers,
     isRestored,
     database: path,
     databaseBytes: bytes,
@@ -217,6 +223,7 @@ async function readDatabase(disk: Disk, path: string, clusterId: ClusterId): Pro
   }
   const state = clusterFromRows(clusterId, membership);
   if (!state.ok) throw new BootError("corrupt", `${path} is damaged: ${state.error}`);
+  const users = (await rowsOf("authUsers")).map((row) => userOfRow(row).name);
   const meta = await rowsOf("meta");
   const version = meta.find(([key]) => toLatin1(key) === "storageVersion")?.[1];
   return {
@@ -227,6 +234,7 @@ async function readDatabase(disk: Disk, path: string, clusterId: ClusterId): Pro
     cluster: new Cluster(state.value),
     hasAlarms: (await rowsOf("alarm")).length > 0,
     quotas: quotasInBucket(meta),
+    lockedOutUsers: users.filter((name) => !name.isWellFormed()).map(shownName),
   };
 }
 

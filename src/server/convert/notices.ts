@@ -13,8 +13,14 @@ const quotasDropped =
   "The database has quotas by prefix from an earlier Quoin. They are dropped, because etcd has run " +
   "without them. Set them again with `quoin quota set` once every member is Quoin.";
 
-export function noticesOf({ hasOutdatedMembers, quotas, isRestored }: EtcdFolder): string[] {
+const lockedOut = (users: readonly string[]): string =>
+  `A user whose name is not UTF-8 cannot log in at a Quoin member. The data has ${users.length}, ` +
+  `such as ${users.slice(0, 3).join(", ")}. Give their clients other users first.`;
+
+export function noticesOf(folder: EtcdFolder): string[] {
+  const { hasOutdatedMembers, quotas, isRestored, lockedOutUsers } = folder;
   return [
+    ...(lockedOutUsers.length > 0 ? [lockedOut(lockedOutUsers)] : []),
     ...(hasOutdatedMembers ? [membersCorrected] : []),
     ...(quotas ? [isRestored ? quotasKept : quotasDropped] : []),
     dbBecomesFolder,

@@ -341,6 +341,19 @@ test("a copied snapshot is not converted, unless etcd has run on it", needsEtcd,
   assert.deepEqual(await look(member), expected);
 });
 
+test("the check and the conversion name a user who cannot log in", needsEtcd, async (t) => {
+  const [member] = await membersOf(t, etcd("etcd35")!, 1);
+  await started(member);
+  using client = member.client();
+  // The client sends U+DCFC as the byte 0xfc.
+  for (const name of ["m\udcfcller", "m\u00fcller"]) await client.auth.userAdd(name, "p");
+  await member.stop();
+  const { notes } = JSON.parse((await checkConversion(member)).stdout);
+  assert.match(notes.join(), /has 1, such as m\\xfcller\./);
+  await started(member, converting);
+  assert.match(member.log(), /has 1, such as m\\\\xfcller\./);
+});
+
 test("an unreadable role stops the check, the conversion and a restore", needsEtcd, async (t) => {
   const [member] = await membersOf(t, etcd("etcd35")!, 1);
   await started(member);
