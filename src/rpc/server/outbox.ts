@@ -103,13 +103,18 @@ export class Outbox {
   }
 
   #flushTurn(turn: readonly ServerCall[], w: FrameWriter, served: ServerCall[]): void {
-    for (const call of turn) {
+    for (let i = 0; i < turn.length; i++) {
+      if (w.bytes >= flushBytes) {
+        // The next flush begins with the streams that this one did not reach.
+        this.#ready = turn.slice(i).concat(this.#ready);
+        return;
+      }
+      const call = turn[i]!;
       if (call.closed) {
         call.inOutbox = false;
         continue;
       }
-      const outcome = w.bytes < flushBytes ? this.#write(call, w) : "later";
-      switch (outcome) {
+      switch (this.#write(call, w)) {
         case "later":
           this.#ready.push(call);
           break;
@@ -142,7 +147,8 @@ export class Outbox {
     while (call.leftBytes > 0) {
       if (quantum <= 0) return "later";
       if (call.sendWindow <= 0) return "streamWindow";
-      if (this.window <= 0) return "connectionWindow";
+      // The stream that has used up the window waits behind those that got none of it.
+      if (this.window <= 0) return quantum < streamQuantumBytes ? "later" : "connectionWindow";
       const n = Math.min(call.leftBytes, call.sendWindow, this.window, this.maxFrameBytes);
       w.reserve(frameHeaderBytes);
       w.at = putFrameHeader(w.buffer, w.at, n, FrameType.data, 0, call.id);
