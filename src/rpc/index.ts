@@ -12,7 +12,7 @@ export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
 export type { RpcLimits } from "./server/limits.ts";
 export { defaultLimits } from "./server/limits.ts";
 export { parseTimeout } from "./server/request-head.ts";
-export { freeAnswerBytes, Place, Room, type SendReceipt } from "./server/room.ts";
+export { freeAnswerBytes, largeAnswerBytes, Place, Room, type SendReceipt } from "./server/room.ts";
 export type { SparedCalls } from "./server/server.ts";
 export { RpcServer } from "./server/server.ts";
 export { createUsageTable, Share } from "./server/share.ts";

@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { until } from "../../rigs/until.ts";
 import { apiMethods, Gateway } from "../../src/api/index.ts";
 import { Client, type Method, methods } from "../../src/client/index.ts";
+import { SortTarget } from "../../src/core/mvcc/index.ts";
 import { createClock, createRandom } from "../../src/io/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { type RpcLimits, RpcServer, Status } from "../../src/rpc/index.ts";
@@ -97,7 +98,7 @@ async function keysOf(calls: ReturnType<typeof lists>): Promise<(number | undefi
   return ends.map(({ answers }) => answers[0]?.kvs.length);
 }
 
-test("lists wait before they are read, and other calls of their connection pass them", async (t) => {
+test("lists wait before they are read whole, and other calls of their connection pass them", async (t) => {
   const { member, rpc, dial, waiting, emptied } = await start(t);
   const session = dial();
   const before = member.kv.counts.ranges;
@@ -231,4 +232,33 @@ test("the gateway's lists wait too, and none is cut off", async (t) => {
     return ((await response.json()) as { kvs: unknown[] }).kvs.length;
   });
   assert.deepEqual(await Promise.all(counts), new Array(10).fill(keys));
+});
+
+test("a read of many keys and few bytes does not wait for other connections", async (t) => {
+  const { member, rpc, dial, waiting, warnings, emptied } = await start(t);
+  const names = Array.from({ length: 2500 }, (_, i) => `many/${i}`);
+  await Promise.all(names.map((name) => put(member, name, "v")));
+  const holders = [dial(), dial(), dial()];
+  const held = holders.slice(1).flatMap((session) => lists(session, 2));
+  await until("four answers", () => rpc.stats().queuedBytes > 19e6);
+  // The clock stands still, so no holder counts as stalled.
+  const now = t.mock.method(rpc.clock, "nowMs", () => 0);
+  held.push(...lists(holders[0]!, 1));
+  await waiting(1);
+
+  const session = dial();
+  const many = { ...list, key: Buffer.from("many/"), rangeEnd: Buffer.from("many0") };
+  const sorted = { ...many, sortTarget: SortTarget.Mod, limit: 500 };
+  const calls = [many, sorted].map((request) => ask(session, methods.range, request));
+  const success = [rpcpb.newRequestOp({ requestRange: { ...many, countOnly: true } })];
+  const counted = ask(session, methods.txn, rpcpb.newTxnRequest({ success }));
+  const isAnswered = () => [...calls, counted].every(({ stream }) => stream.readableLength > 0);
+  await until("the small answers", isAnswered);
+  assert.deepEqual(await keysOf(calls), [names.length, 500]);
+  assert.equal((await counted.read()).answers[0]?.responses[0]?.responseRange?.count, names.length);
+
+  assert.deepEqual(await keysOf(held), new Array(5).fill(keys));
+  now.mock.restore();
+  assert.deepEqual(warnings, []);
+  await emptied();
 });

@@ -1,5 +1,11 @@
 /** A call's turn to build a large answer (src/rpc/DESIGN.md#room-for-answers). */
-import { type BaseCall, freeAnswerBytes, Place, type SendReceipt } from "../../rpc/index.ts";
+import {
+  type BaseCall,
+  freeAnswerBytes,
+  largeAnswerBytes,
+  Place,
+  type SendReceipt,
+} from "../../rpc/index.ts";
 import type { AnswerTurn } from "../../server/index.ts";
 
 export abstract class Turn implements AnswerTurn {
@@ -13,15 +19,20 @@ export abstract class Turn implements AnswerTurn {
     this.#isStream = isStream;
   }
 
-  admits(bytes: number | undefined): boolean {
-    if (bytes !== undefined && bytes <= freeAnswerBytes) return true;
+  mayGoOn(bytes: number): boolean {
+    const { room } = this.#call;
+    if (bytes < largeAnswerBytes || room === undefined) return true;
+    const isHeld = this.#place?.state === "held" && this.#place.bytes >= largeAnswerBytes;
+    return isHeld || this.admits(room.guessBytes);
+  }
+
+  admits(bytes: number): boolean {
+    if (bytes <= freeAnswerBytes) return true;
     const { room, ended } = this.#call;
     if (room === undefined || ended) return true;
     this.#place ??= new Place(room, this.#call, this.#isStream);
-    if (bytes === undefined && this.#place.state === "held") return true;
-    const wanted = bytes ?? room.guessBytes;
-    if (room.tryTake(this.#place, wanted)) return true;
-    if (!room.wait(this.#place, wanted, this.keep(), () => this.again())) this.refuse();
+    if (room.tryTake(this.#place, bytes)) return true;
+    if (!room.wait(this.#place, bytes, this.keep(), () => this.again())) this.refuse();
     return false;
   }
 

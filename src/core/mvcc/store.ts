@@ -167,20 +167,26 @@ export class KvStore {
   *rangeInTurns(
     request: api.RangeRequest,
     keysOfTurn: number,
+    gatherer?: api.Gatherer,
   ): api.InTurns<api.RangeResult | api.MvccError> {
+    const read = (run: LongOperation) =>
+      rangeInTurns(run.session, request, run.compactRevision, run.budget);
+    const result = yield* this.#inTurns(keysOfTurn, true, read, gatherer);
+    // Only now, because a read that is abandoned may run again.
     this.counts.ranges++;
-    return yield* this.#inTurns(keysOfTurn, true, (run) =>
-      rangeInTurns(run.session, request, run.compactRevision, run.budget),
-    );
+    return result;
   }
 
   /** Like `rangeInTurns`, for a read-only txn. */
   *readInTurns(
     request: api.TxnRequest,
     keysOfTurn: number,
+    gatherer?: api.Gatherer,
   ): api.InTurns<api.TxnResult | api.MvccError> {
+    const read = (run: LongOperation) => txnInTurns(run, request);
+    const result = yield* this.#inTurns(keysOfTurn, false, read, gatherer);
     this.counts.txns++;
-    return yield* this.#inTurns(keysOfTurn, false, (run) => txnInTurns(run, request));
+    return result;
   }
 
   /**
@@ -223,13 +229,14 @@ export class KvStore {
     keysOfTurn: number,
     skipRanges: boolean,
     run: (run: LongOperation) => api.InTurns<T>,
+    gatherer?: api.Gatherer,
   ): api.InTurns<T> {
     const { values, leases } = this.#options;
     const session = new Session(this.#session.tree, values, leases);
     session.begin(this.#revision);
     const compactRevision = this.#compactRevision;
     const pin = this.#pin(Math.max(compactRevision, firstRevision) as Revision);
-    const budget = new TurnBudget(session, keysOfTurn, this.#bytesOfTurn);
+    const budget = new TurnBudget(session, keysOfTurn, this.#bytesOfTurn, gatherer);
     const handOn = (): void => {
       for (const { key } of this.#count(session.handOn())) this.#hub.touch(key);
     };

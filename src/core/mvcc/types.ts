@@ -156,6 +156,11 @@ export interface DeleteResult {
  */
 export type InTurns<T> = Generator<Missing | undefined, T, void>;
 
+/** A long read adds the bytes of the rows that it keeps for its result, as it finds them. */
+export interface Gatherer {
+  gatheredBytes: number;
+}
+
 /** Exactly one field is set. */
 export interface LongRequest {
   readonly range?: RangeRequest;

@@ -94,7 +94,7 @@ export class Place implements SendReceipt {
 }
 
 export class Room {
-  /** What a read takes while the size of its answer is unknown. A connection builds two such answers at once. */
+  /** What a large read takes while the size of its answer is unknown. A connection builds two such answers at once. */
   readonly guessBytes: number;
   /** The bytes of the places that are held or offered. */
   largeBytes = 0;

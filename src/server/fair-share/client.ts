@@ -84,13 +84,15 @@ export interface Meter {
   spend(bytes: number, busyMs: number): void;
 }
 
-/** Decides when a read may build its answer. */
+/**
+ * Decides when a read may build its answer. After false, the read must end without a reply, and its
+ * caller runs it again later.
+ */
 export interface AnswerTurn {
-  /**
-   * `bytes` is undefined before a long read. After false, the read must end without a reply, and its
-   * caller asks again later.
-   */
-  admits(bytes: number | undefined): boolean;
+  /** A long read has found `bytes` so far. */
+  mayGoOn(bytes: number): boolean;
+  /** A read has its result, which takes `bytes`. */
+  admits(bytes: number): boolean;
 }
 
 /** Counts what one call takes. As a `Caller`, it also tells the server whose share to use. */

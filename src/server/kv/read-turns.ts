@@ -3,7 +3,14 @@
  * and runs again if values had to be fetched. A long read takes several turns. A read that its
  * caller's `AnswerTurn` does not admit gets no reply.
  */
-import type { InTurns, Missing, MvccError, OpResult, Outcome } from "../../core/mvcc/index.ts";
+import type {
+  Gatherer,
+  InTurns,
+  Missing,
+  MvccError,
+  OpResult,
+  Outcome,
+} from "../../core/mvcc/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import { EtcdError, type EtcdErrorCode } from "../../proto/index.ts";
 import type { Backend } from "../../storage/backend/index.ts";
@@ -18,7 +25,7 @@ import type { ReadIndexRounds } from "../raft/read-index.ts";
 import type { Reply } from "../requests.ts";
 
 /** A read's immediate outcome, or a generator that continues it in later turns. */
-type Attempt<T> = Outcome<T> | InTurns<T | MvccError> | "notAdmitted";
+type Attempt<T> = Outcome<T> | InTurns<T | MvccError>;
 
 interface ReadTurnsOptions {
   readonly state: StateMachine;
@@ -60,7 +67,7 @@ export class ReadTurns {
     serializable: boolean,
     reply: Reply<T>,
     caller: Caller | undefined,
-    begin: () => Attempt<T>,
+    begin: (gatherer: Gatherer) => Attempt<T>,
   ): void {
     const { rounds, clock, measures } = this.#deps;
     const begunMs = clock.nowMs();
@@ -78,14 +85,15 @@ export class ReadTurns {
 }
 
 /** A read in progress. */
-class Reading<T extends OpResult> {
+class Reading<T extends OpResult> implements Gatherer {
+  gatheredBytes = 0;
   readonly #state: StateMachine;
   readonly #clock: Clock;
   readonly #fetches: Set<ValueFetch>;
   readonly #turns: TurnShare;
   readonly #account: CallAccount | undefined;
   readonly #measures: Measures;
-  readonly #begin: () => Attempt<T>;
+  readonly #begin: (gatherer: Gatherer) => Attempt<T>;
   readonly #reply: Reply<T>;
   readonly #caller: Caller | undefined;
   readonly #rows = new RowHold();
@@ -93,7 +101,7 @@ class Reading<T extends OpResult> {
   constructor(
     deps: ReadTurnsOptions,
     fetches: Set<ValueFetch>,
-    begin: () => Attempt<T>,
+    begin: (gatherer: Gatherer) => Attempt<T>,
     reply: Reply<T>,
     caller: Caller | undefined,
   ) {
@@ -126,8 +134,8 @@ class Reading<T extends OpResult> {
       this.#fail("Closed");
       return;
     }
-    const outcome = this.#begin();
-    if (outcome === "notAdmitted") return;
+    this.gatheredBytes = 0;
+    const outcome = this.#begin(this);
     if ("next" in outcome) {
       const { backend } = this.#state;
       this.#turns.slice(this.#account, () => this.#goOn(outcome, backend), false);
@@ -152,6 +160,7 @@ class Reading<T extends OpResult> {
     const next = (): void =>
       this.#turns.slice(this.#account, () => this.#goOn(turns, backend), true);
     if (done) this.#end(value);
+    else if (this.#account?.turn?.mayGoOn(this.gatheredBytes) === false) this.#abandon(turns);
     else if (value !== undefined) this.#fetch(value, next, turns);
     else {
       this.#rows.release();
@@ -169,10 +178,14 @@ class Reading<T extends OpResult> {
     );
   }
 
-  #fail(code: EtcdErrorCode, turns?: InTurns<T | MvccError>): void {
+  #abandon(turns: InTurns<T | MvccError> | undefined): void {
     // Ending the generator releases its pin, so that compaction can continue.
     turns?.return(undefined as never);
     this.#rows.release();
+  }
+
+  #fail(code: EtcdErrorCode, turns?: InTurns<T | MvccError>): void {
+    this.#abandon(turns);
     this.#reply(new EtcdError(code));
   }
 

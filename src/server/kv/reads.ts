@@ -29,8 +29,6 @@ import { SnapshotHash } from "./snapshot-hash.ts";
 
 /** Only a read of more keys names itself to the turn meter, which reads the clock. */
 const namedKeys = 100;
-/** A long read that returns at most this many keys begins without a turn, because its answer may be small. */
-const fewKeys = 100;
 
 /** A snapshot for Maintenance.Snapshot. The caller must release it. */
 export interface SnapshotSource {
@@ -128,16 +126,14 @@ export class Reads {
         accountOf(caller)?.visited(Math.max(Math.min(visits, result.count), result.kvs.length));
       reply(error, result);
     };
-    this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, () => {
+    this.#turns.run<RangeResult>("Range", request.serializable, measured, caller, (gatherer) => {
       begunMs = this.#clock.nowMs();
       const isFew = !this.#mayBeLong(request, Math.min(namedKeys, keysOfTurn));
       visits = isFew ? 0 : kv.visits({ range: request });
       if (visits > namedKeys) measures.turns?.doing("range");
       const isShort = visits <= keysOfTurn;
       const outcome = isShort ? kv.ifSmall(() => kv.range(request)) : undefined;
-      if (outcome !== undefined) return outcome;
-      const returnsFew = request.countOnly || (request.limit > 0 && request.limit <= fewKeys);
-      return returnsFew || mayBegin(caller) ? kv.rangeInTurns(request, keysOfTurn) : "notAdmitted";
+      return outcome ?? kv.rangeInTurns(request, keysOfTurn, gatherer);
     });
   }
 
@@ -159,11 +155,11 @@ export class Reads {
       if (result !== undefined) accountOf(caller)?.visited(Math.ceil(visits));
       reply(error, result);
     };
-    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, counted, caller, () => {
+    this.#turns.run<TxnResult>("ReadonlyTxn", serializable, counted, caller, (gatherer) => {
       visits = kv.visits({ txn: request });
       if (visits > namedKeys) this.#deps.measures.turns?.doing("range");
       const outcome = visits <= keysOfTurn ? kv.ifSmall(() => kv.txn(request)) : undefined;
-      return outcome ?? (mayBegin(caller) ? kv.readInTurns(request, keysOfTurn) : "notAdmitted");
+      return outcome ?? kv.readInTurns(request, keysOfTurn, gatherer);
     });
   }
 
@@ -291,9 +287,6 @@ export class Reads {
     return new Promise((resolve) => this.#state.whenWhole(resolve));
   }
 }
-
-const mayBegin = (caller: Caller | undefined): boolean =>
-  accountOf(caller)?.turn?.admits(undefined) !== false;
 
 function throwIfLeft(caller: Caller | undefined): void {
   if (caller?.ended) throw new EtcdError("Canceled");

@@ -3,7 +3,7 @@
  * src/core/mvcc/DESIGN.md#long-operations.
  */
 
-import type { InTurns } from "../types.ts";
+import type { Gatherer, InTurns } from "../types.ts";
 import type { Session } from "./session.ts";
 
 /**
@@ -14,10 +14,12 @@ export class TurnBudget {
   readonly keys: number;
   readonly bytes: number;
   readonly #session: Session;
+  readonly #gatherer: Gatherer | undefined;
   #left: number;
 
-  constructor(session: Session, keys: number, bytes: number) {
+  constructor(session: Session, keys: number, bytes: number, gatherer?: Gatherer) {
     this.#session = session;
+    this.#gatherer = gatherer;
     this.keys = keys;
     this.bytes = bytes;
     this.#left = keys;
@@ -41,6 +43,11 @@ export class TurnBudget {
     this.#left = this.keys;
     this.#session.bytes = 0;
     return true;
+  }
+
+  /** Counts a row that the operation keeps until its end. */
+  keep(row: Uint8Array): void {
+    if (this.#gatherer !== undefined) this.#gatherer.gatheredBytes += row.length;
   }
 
   /** Like `take`, but yields itself. */

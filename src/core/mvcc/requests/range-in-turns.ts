@@ -110,7 +110,10 @@ function* byKey(
     const slice = yield* settled(session, () =>
       sliceByKey(session, request, range, at, left, budget),
     );
-    for (const encoded of slice.kvs) kvs.push(encoded);
+    for (const encoded of slice.kvs) {
+      kvs.push(encoded);
+      budget.keep(encoded);
+    }
     yield* budget.spend(Math.max(1, slice.visited));
     if (slice.next === undefined || slice.more) return { kvs, more: slice.more };
     range = { start: slice.next, end: range.end };
@@ -181,6 +184,7 @@ function* sorted(
         const run = yield* mapSome(session, budget, keys, from, (key) => withValue(session, key));
         from += run.length;
         const visited = run.length;
+        if (limit <= 0) for (const { encoded } of run) budget.keep(encoded ?? emptyBytes);
         yield* runs.add(run);
         yield* budget.spend(visited);
       }
@@ -198,7 +202,10 @@ function* sorted(
   const encode = (row: Ranked): Uint8Array => rowOf(session, row, request);
   while (kvs.length < rows.length) {
     const some = yield* mapSome(session, budget, rows, kvs.length, encode);
-    for (const row of some) kvs.push(row);
+    for (const row of some) {
+      kvs.push(row);
+      if (request.sortTarget !== SortTarget.Value) budget.keep(row);
+    }
     yield* budget.spend(some.length);
   }
   return { kvs, more };
