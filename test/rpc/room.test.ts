@@ -237,3 +237,23 @@ test("smaller answers do not pass one that waits for the whole room", () => {
     clock.advance(stepMs);
   }
 });
+
+test("a pause of the server does not count against its clients", () => {
+  const clock = new ManualClock();
+  const logger = { warn: () => undefined };
+  const room = new Room({ clock, logger, limitBytes, waitingBytesMax: MiB });
+  let isClosed = false;
+  const disconnect = (): void => {
+    isClosed = true;
+  };
+  const holder = new Place(room, { peer: { address: "holder" }, disconnect }, false);
+  room.take(holder, 90 * MiB);
+  holder.sent(0);
+  room.wait(new Place(room, { peer: { address: "next" } }, false), 20 * MiB, 0, () => undefined);
+  clock.advance(stepMs);
+  // After a pause, timers run before the sockets are looked at.
+  clock.advance(10 * stallMs);
+  assert(!isClosed);
+  for (let ms = 0; ms < stallMs + 500; ms += stepMs) clock.advance(stepMs);
+  assert(isClosed);
+});

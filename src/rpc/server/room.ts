@@ -264,7 +264,9 @@ export class Room {
       if (this.#queue.delete(line)) this.#queue.add(line);
     }
     if (this.#queue.size > 0) {
-      this.#cancelTick ??= this.#options.clock.after(tickMs, () => this.#tick());
+      const { clock } = this.#options;
+      const dueMs = clock.nowMs() + tickMs;
+      this.#cancelTick ??= clock.after(tickMs, () => this.#tick(clock.nowMs() - dueMs));
     } else {
       this.#cancelTick?.();
       this.#cancelTick = undefined;
@@ -273,9 +275,14 @@ export class Room {
   }
 
   /** Runs while reads wait. It takes back the room of stalled lines. */
-  #tick(): void {
+  #tick(lateMs: number): void {
     this.#cancelTick = undefined;
-    const sinceMs = this.#options.clock.nowMs() - stallMs;
+    const nowMs = this.#options.clock.nowMs();
+    // No client could take anything while this thread stood still.
+    for (const line of new Set([...this.#watched].map(({ line }) => line as Line))) {
+      line.movedMs = Math.min(nowMs, line.movedMs + lateMs);
+    }
+    const sinceMs = nowMs - stallMs;
     const stalled = Map.groupBy(
       [...this.#watched].filter(({ line }) => (line as Line).movedMs <= sinceMs),
       ({ line }) => line as Line,
