@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seededRandom } from "../../rigs/random.ts";
 import { Place, Room } from "../../src/rpc/index.ts";
-import { largeAnswerBytes, stallMs } from "../../src/rpc/server/room.ts";
+import { largeAnswerBytes, slowStallMs, stallMs } from "../../src/rpc/server/room.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
 
 const KiB = 1024;
@@ -238,7 +238,8 @@ test("smaller answers do not pass one that waits for the whole room", () => {
   }
 });
 
-test("a pause of the server does not count against its clients", () => {
+/** One client holds the room, and another waits for it. */
+function contested() {
   const clock = new ManualClock();
   const logger = { warn: () => undefined };
   const room = new Room({ clock, logger, limitBytes, waitingBytesMax: MiB });
@@ -251,9 +252,30 @@ test("a pause of the server does not count against its clients", () => {
   holder.sent(0);
   room.wait(new Place(room, { peer: { address: "next" } }, false), 20 * MiB, 0, () => undefined);
   clock.advance(stepMs);
+  return { clock, holder, isClosed: () => isClosed };
+}
+
+function pass(clock: ManualClock, ms: number): void {
+  for (let passedMs = 0; passedMs < ms; passedMs += stepMs) clock.advance(stepMs);
+}
+
+test("a pause of the server does not count against its clients", () => {
+  const { clock, isClosed } = contested();
   // After a pause, timers run before the sockets are looked at.
   clock.advance(10 * stallMs);
-  assert(!isClosed);
-  for (let ms = 0; ms < stallMs + 500; ms += stepMs) clock.advance(stepMs);
-  assert(isClosed);
+  assert(!isClosed());
+  pass(clock, stallMs + 500);
+  assert(isClosed());
+});
+
+test("a client that takes its answer in ever larger steps is closed only when it stops", () => {
+  const { clock, holder, isClosed } = contested();
+  // A socket reports progress when a third of its buffer is free, and that buffer grows.
+  for (const pauseMs of [500, 1500, 2500, 4000, 6000, 9000]) {
+    pass(clock, pauseMs);
+    assert(!isClosed(), `closed in a pause of ${pauseMs} ms`);
+    holder.sent(MiB);
+  }
+  pass(clock, slowStallMs + 500);
+  assert(isClosed());
 });

@@ -15,6 +15,12 @@ const crowdedLineBytes = 256 * KiB;
 /** A line is stalled if its client has not taken `progressBytes` in `stallMs`. */
 export const progressBytes: number = 64 * KiB;
 export const stallMs = 3000;
+/**
+ * A socket reports progress in steps of up to some MiB, so a slow client seems to pause. It is closed
+ * only after a multiple of its longest pause so far, and at the latest after `slowStallMs`.
+ */
+const pauseFactor = 4;
+export const slowStallMs = 10_000;
 const tickMs = 250;
 /** What a waiting read takes beside its request. */
 const overheadBytes = KiB;
@@ -58,6 +64,8 @@ class Line {
   offered = 0;
   takenBytes = 0;
   movedMs = 0;
+  /** How long the line may stand still before its client is closed. */
+  patienceMs = stallMs;
 
   constructor(isLarge: boolean) {
     this.isLarge = isLarge;
@@ -202,7 +210,10 @@ export class Room {
     line.takenBytes += bytes;
     if (!isFirst && line.takenBytes < progressBytes) return;
     line.takenBytes = 0;
-    line.movedMs = this.#options.clock.nowMs();
+    const nowMs = this.#options.clock.nowMs();
+    const pauseMs = isFirst ? 0 : nowMs - line.movedMs;
+    line.patienceMs = Math.max(line.patienceMs, Math.min(slowStallMs, pauseFactor * pauseMs));
+    line.movedMs = nowMs;
   }
 
   #lineOf({ call }: Place, bytes: number): Line {
@@ -295,7 +306,7 @@ export class Room {
     for (const [line, places] of [...stalled].sort(([a], [b]) => b.bytes - a.bytes)) {
       if (!this.#isFull) return;
       const unread = places.filter((place) => place.state === "offered");
-      if (unread.length > 0) this.#close(line, unread);
+      if (unread.length > 0 && nowMs - line.movedMs >= line.patienceMs) this.#close(line, unread);
     }
   }
 
