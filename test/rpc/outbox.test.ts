@@ -1,9 +1,16 @@
 // The streams of a connection take turns, whatever ends a round. Waits are measured in bytes.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { Socket } from "node:net";
+import { PassThrough } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { until } from "../../rigs/until.ts";
+import { SocketWriter } from "../../src/rpc/http2/socket-writer.ts";
 import type { Method } from "../../src/rpc/index.ts";
+import { Account } from "../../src/rpc/server/account.ts";
+import { defaultLimits } from "../../src/rpc/server/limits.ts";
+import { ManualClock } from "../operator/manual-clock.ts";
 import { frame, RawClient, start } from "./fixture.ts";
 import { ends, setting, word } from "./scene.ts";
 
@@ -51,4 +58,22 @@ test("a small answer passes more large ones than one write holds", async (t) => 
   client.send(frame(8, 0, 0, word(2 ** 30)));
   await until("the small answer", isAnswered);
   assert(bytesBefore() < 24 * 64 * KiB, `it came after ${bytesBefore()} bytes`);
+});
+
+test("writes grow while a socket takes them quickly, and shrink when it is slow", async () => {
+  const clock = new ManualClock();
+  const socket = new PassThrough({ highWaterMark: KiB });
+  const owner = { limits: defaultLimits, server: { relieve: assert.fail }, overdrawn: assert.fail };
+  const account = new Account(owner, { calls: 0, queuedBytes: 0, heldBytes: 0 });
+  const writer = new SocketWriter(socket as unknown as Socket, account, clock, () => undefined);
+  const sizesKiB: number[] = [];
+  for (const takesMs of [1, 1, 1, 1, 1, 400, 600, 600, 600, 600, 600, 400]) {
+    writer.write(writer.batchBytes, [Buffer.alloc(writer.batchBytes)]);
+    clock.advance(takesMs);
+    const drained = once(socket, "drain");
+    socket.read();
+    await drained;
+    sizesKiB.push(writer.batchBytes / KiB);
+  }
+  assert.deepEqual(sizesKiB, [128, 256, 512, 1024, 1024, 1024, 512, 256, 128, 64, 64, 64]);
 });

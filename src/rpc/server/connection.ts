@@ -122,7 +122,7 @@ export class Connection implements FrameTarget, CallOwner {
     this.gzip = server.gzip;
     this.onFields = server.onFields;
     this.account = new Account(this, server.ledger);
-    this.#writer = new SocketWriter(socket, this.account, () => this.#touch());
+    this.#writer = new SocketWriter(socket, this.account, server.clock, () => this.#touch());
     this.nowMs = server.clock.nowMs();
     this.peer = { address: remoteHostPort(socket), socket };
     this.streams = new StreamTable(server.ledger);
@@ -166,8 +166,8 @@ export class Connection implements FrameTarget, CallOwner {
     if (this.#writer.full || this.#finished || this.#isSilent) return;
     const w = this.server.writer;
     if (this.outbox.hasReady) this.#pings.forgive();
-    this.outbox.flush(w, this.#served);
-    if (w.bytes > 0) this.#writer.write(w.take(), w.takeLent());
+    this.outbox.flush(w, this.#writer.batchBytes, this.#served);
+    if (w.bytes > 0) this.#writer.write(w.bytes, w.take(), w.takeLent());
     this.#pingAnswers.dataSent();
     for (const call of this.#served) call.maybeDrain();
     this.#served.length = 0;

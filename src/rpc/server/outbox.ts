@@ -16,9 +16,8 @@ import {
 import type { StatusCode } from "../status.ts";
 import type { ServerCall } from "./call.ts";
 
-/** Bytes that one stream may write per round, and that all streams may write per flush. */
+/** Bytes that one stream may write per round. */
 const streamQuantumBytes = 64 * 1024;
-const flushBytes = 1024 * 1024;
 
 /** Why a stream stopped writing. "later" means that it has used its share of this round. */
 type Outcome = "later" | "streamWindow" | "connectionWindow" | "idle" | "ended";
@@ -89,7 +88,8 @@ export class Outbox {
     this.controlBytes = 0;
   }
 
-  flush(w: FrameWriter, served: ServerCall[]): void {
+  /** Stops after the stream with which `w` reaches `flushBytes`. */
+  flush(w: FrameWriter, flushBytes: number, served: ServerCall[]): void {
     for (const frame of this.#control) w.append(frame);
     this.#control.length = 0;
     this.controlBytes = 0;
@@ -97,12 +97,17 @@ export class Outbox {
       const turn = this.#ready;
       this.#ready = this.#spare;
       this.#spare = turn;
-      this.#flushTurn(turn, w, served);
+      this.#flushTurn(turn, w, flushBytes, served);
       turn.length = 0;
     }
   }
 
-  #flushTurn(turn: readonly ServerCall[], w: FrameWriter, served: ServerCall[]): void {
+  #flushTurn(
+    turn: readonly ServerCall[],
+    w: FrameWriter,
+    flushBytes: number,
+    served: ServerCall[],
+  ): void {
     for (let i = 0; i < turn.length; i++) {
       if (w.bytes >= flushBytes) {
         // The next flush begins with the streams that this one did not reach.
