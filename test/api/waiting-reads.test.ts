@@ -262,3 +262,17 @@ test("a read of many keys and few bytes does not wait for other connections", as
   assert.deepEqual(warnings, []);
   await emptied();
 });
+
+test("unread watches take room from the lists of all, so that no reader is closed", async (t) => {
+  const { rpc, dial, warnings } = await start(t);
+  const history = { key: list.key, rangeEnd: list.rangeEnd, startRevision: 1 as never };
+  const createRequest = rpcpb.newWatchCreateRequest(history);
+  while (rpc.stats().queuedBytes < limitBytes / 2) {
+    const before = rpc.stats().queuedBytes;
+    ask(dial(), methods.watch, rpcpb.newWatchRequest({ createRequest }));
+    await until("a full stream", () => rpc.stats().queuedBytes > before + MiB / 2);
+  }
+  const calls = [dial(), dial(), dial()].flatMap((session) => lists(session, 2));
+  assert.deepEqual(await keysOf(calls), new Array(6).fill(keys));
+  assert.deepEqual(warnings, []);
+});

@@ -32,6 +32,8 @@ interface RoomOptions {
   readonly logger: Pick<Logger, "warn">;
   /** The limit on all unsent bytes. Large answers get three quarters of it. */
   readonly limitBytes: number;
+  /** All bytes that count against that limit now, also those without a place. */
+  readonly unsentBytes?: () => number;
   /** The limit on the requests of the reads that wait. */
   readonly waitingBytesMax: number;
 }
@@ -108,6 +110,8 @@ export class Room {
   largeBytes = 0;
   smallBytes = 0;
   waitingBytes = 0;
+  /** The part of `largeBytes` that is still being built. */
+  #buildingBytes = 0;
   readonly #options: RoomOptions;
   readonly #lineBytes: number;
   readonly #largeBytesMax: number;
@@ -192,7 +196,10 @@ export class Room {
       return;
     }
     this.#count(line, bytes, -1);
-    if (state !== "offered") return;
+    if (state === "held") {
+      if (line.isLarge) this.#buildingBytes -= bytes;
+      return;
+    }
     line.offered--;
     this.#watched.delete(place);
   }
@@ -204,6 +211,7 @@ export class Room {
     let isFirst = false;
     if (place.state === "held") {
       place.state = "offered";
+      if (line.isLarge) this.#buildingBytes -= place.bytes;
       this.#watched.add(place);
       isFirst = line.offered++ === 0;
     }
@@ -225,7 +233,7 @@ export class Room {
     return lines[bytes < largeAnswerBytes ? 0 : 1];
   }
 
-  /** A connection alone never fills the room, so it is not closed for its own reads. */
+  /** A connection's answers alone never fill the room, so it is not closed for its own reads. */
   #fitsLine(line: Line, bytes: number): boolean {
     if (line.bytes === 0) return true;
     if (line.load >= this.#lineBytes) return false;
@@ -234,13 +242,16 @@ export class Room {
   }
 
   #fitsAll(line: Line, bytes: number): boolean {
-    return !line.isLarge || this.largeBytes === 0 || this.largeBytes + bytes <= this.#largeBytesMax;
+    if (!line.isLarge || this.largeBytes === 0) return true;
+    const allBytes = (this.#options.unsentBytes?.() ?? 0) + this.#buildingBytes;
+    return Math.max(this.largeBytes, allBytes) + bytes <= this.#largeBytesMax;
   }
 
   #hold(place: Place, line: Line, bytes: number): void {
     place.state = "held";
     place.line = line;
     place.bytes = bytes;
+    if (line.isLarge) this.#buildingBytes += bytes;
     this.#count(line, bytes, 1);
   }
 

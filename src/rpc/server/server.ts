@@ -99,6 +99,7 @@ export class RpcServer {
       clock: this.clock,
       logger: this.logger,
       limitBytes: this.answerBytesMax,
+      unsentBytes: () => this.ledger.queuedBytes + (this.#share?.othersQueuedBytes ?? 0),
       waitingBytesMax: this.limits.serverHeldBytes,
     });
     this.deadlines = new TimerWheel(options.clock);

@@ -37,6 +37,11 @@ export class Share {
     limits.serverHeldBytes = this.#part(2, used.heldBytes, whole.serverHeldBytes, KiB);
   }
 
+  /** The unsent bytes that the other users have published. */
+  get othersQueuedBytes(): number {
+    return this.#others(1) * KiB;
+  }
+
   /** Frees what a user held that has ended. */
   clear(): void {
     for (let i = 0; i < figures; i++) Atomics.store(this.#usage, this.#at + i, 0);
@@ -44,12 +49,16 @@ export class Share {
 
   #part(figure: number, used: number, whole: number, unit: number): number {
     const usage = this.#usage;
-    const own = this.#at + figure;
-    Atomics.store(usage, own, Math.ceil(used / unit));
-    let others = 0;
-    for (let i = figure; i < usage.length; i += figures) {
-      if (i !== own) others += Atomics.load(usage, i);
-    }
+    Atomics.store(usage, this.#at + figure, Math.ceil(used / unit));
+    const others = this.#others(figure);
     return Math.max(whole - others * unit, Math.floor((whole * figures) / usage.length));
+  }
+
+  #others(figure: number): number {
+    let sum = 0;
+    for (let i = figure; i < this.#usage.length; i += figures) {
+      if (i !== this.#at + figure) sum += Atomics.load(this.#usage, i);
+    }
+    return sum;
   }
 }
