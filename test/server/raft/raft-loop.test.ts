@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { RawNode, Ready, SoftState } from "../../../src/core/raft/index.ts";
 import { memberId } from "../../../src/core/types.ts";
 import { noFaults } from "../../../src/io/index.ts";
@@ -12,6 +13,14 @@ import {
 
 const self = memberId(1n);
 const other = memberId(2n);
+const emptyReady = {
+  committed: [],
+  readStates: [],
+  logReads: [],
+  messages: [],
+  entries: [],
+  afterAppend: [],
+};
 
 test("what is taken back when leadership goes does not reach the new leader first", () => {
   const ends: (() => void)[] = [];
@@ -31,15 +40,7 @@ test("what is taken back when leadership goes does not reach the new leader firs
     },
     hasReady: () => softState !== undefined,
     ready: () => {
-      const lists = {
-        committed: [],
-        readStates: [],
-        logReads: [],
-        messages: [],
-        entries: [],
-        afterAppend: [],
-      };
-      const rd = { ...lists, softState } as unknown as Ready;
+      const rd = { ...emptyReady, softState } as unknown as Ready;
       softState = undefined;
       return rd;
     },
@@ -65,4 +66,50 @@ test("what is taken back when leadership goes does not reach the new leader firs
   loop.step([{} as never]);
   for (const end of ends.splice(0)) end();
   assert.deepEqual(given, [put]);
+});
+
+// The simulator reaches this moment in fewer than one of a thousand seeds.
+test("entries reach the log in their order, also while others still wait behind an install", async () => {
+  const readys: Ready[] = [];
+  const node = {
+    id: self,
+    status: () => ({ leader: other }),
+    hasReady: () => readys.length > 0,
+    ready: () => readys.shift(),
+    appended: () => undefined,
+  };
+  const begun: (number | "install")[] = [];
+  const unfinished: (() => void)[] = [];
+  const begin = (what: number | "install"): Promise<void> => {
+    begun.push(what);
+    return new Promise((resolve) => unfinished.push(resolve));
+  };
+  const finishOne = async (): Promise<void> => {
+    unfinished.shift()?.();
+    await nextTurn();
+  };
+  const wal = { save: (_: unknown, [entry]: Ready["entries"]) => begin(entry?.index ?? 0) };
+  const options: Partial<RaftLoopOptions> = {
+    node: node as unknown as RawNode,
+    wal: wal as unknown as RaftLoopOptions["wal"],
+    clock: { nowMs: () => 0, soon: setImmediate } as unknown as Clock,
+    faults: noFaults,
+    applier: { appliedIndex: 0 } as RaftLoopOptions["applier"],
+    onFatal: assert.ifError,
+  };
+  const loop = new RaftLoop(options as RaftLoopOptions);
+  const links: Partial<RaftLoopLinks> = { installSnapshot: () => begin("install") };
+  loop.connect(links as RaftLoopLinks);
+  const arrives = async (content: object): Promise<void> => {
+    readys.push({ ...emptyReady, ...content } as unknown as Ready);
+    loop.pump();
+    await nextTurn();
+  };
+
+  await arrives({ snapshot: {} });
+  for (const index of [11, 12]) await arrives({ entries: [{ index }] });
+  await finishOne();
+  await arrives({ entries: [{ index: 13 }] });
+  while (unfinished.length > 0) await finishOne();
+  assert.deepEqual(begun, ["install", 11, 12, 13]);
 });

@@ -86,15 +86,6 @@ export const serverMutants: readonly ServerMutant[] = [
     put: "        if (id.main % 8 !== 0) this.#changes.history?.add(",
   },
   {
-    name: "append-overtakes-install",
-    seed: "bare/behind/dup/mutant/372",
-    // See src/storage/snapshot/DESIGN.md#installing-a-received-snapshot.
-    breaks: "entries reach the log in their order, also behind an install",
-    file: "server/raft/raft-loop.ts",
-    find: "this.#installing + this.#waiting > 0 &&",
-    put: "this.#installing > 0 &&",
-  },
-  {
     name: "compaction-newest-row-first",
     seed: "bare/slices/mutant/18",
     breaks: "what is left of a key in the midst of a compaction means the same",
