@@ -16,7 +16,7 @@ export const waitingBytesMax: number = 16 * MiB;
  */
 const tickMs = 50;
 /** Enough for two round trips over a satellite, or for a lost packet. */
-export const graceTicks = 40;
+const graceTicks = 40;
 /** While most handshakes stall, the room must turn over as fast as a thread can begin them. */
 export const floodGraceTicks = 3;
 /** So many more handshakes have stalled than succeeded when a flood is assumed. */
