@@ -2,6 +2,7 @@
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { createClock } from "../../io/index.ts";
+import { remoteHostPort } from "../../lib/network/remote-address.ts";
 import type { Fields, Logger } from "../../ports/index.ts";
 import { Forwarder, RpcServer, responseWindow, Share } from "../../rpc/index.ts";
 import { CopiedTls, Listener } from "../../tls/index.ts";
@@ -36,6 +37,16 @@ class ThreadProgram {
       methods,
       responseWindow: responseWindow(limits),
       post: (batch) => port.postMessage(batch, [batch]),
+      tunnelled: {
+        bytesMax: limits.serverHeldBytes,
+        onClosed: (socket) =>
+          this.#logger.warn(
+            "clients hold too much memory with HTTP/1 requests; closed a connection",
+            {
+              "remote-addr": remoteHostPort(socket),
+            },
+          ),
+      },
       onNote: (note) => void this.#obey(note as NoteToThread),
       onTurn: (isFull) => {
         this.#rpc.hold(isFull);

@@ -44,12 +44,18 @@ import { type Pipe, SocketPipe } from "./socket-pipe.ts";
 /** Heads that the main thread remembers. Slot 0 is for a head that is too large to keep. */
 const headSlots = 4096;
 const keptHeadBytes = 4096;
+/** Behind each read of a tunnel that waits here, its paused socket holds up to two more. */
+const tunnelReads = 3;
+/** A smaller read closes no tunnel, so that small requests are served during a flood of large ones. */
+const largeReadBytes = 16 * 1024;
 
 interface ForwarderOptions extends LinkOptions {
   readonly clock: Clock;
   readonly methods: readonly MethodShape[];
   /** `responseWindow` of the main thread's limits. */
   readonly responseWindow: number;
+  /** For the HTTP/1 requests that the main thread has not read. By default there is no limit. */
+  readonly tunnelled?: { readonly bytesMax: number; onClosed(socket: Socket): void };
   onNote(note: unknown): void;
   /** Runs around each turn of the link. While `isFull`, the thread should not read from clients. */
   onTurn(isFull: boolean): void;
@@ -119,7 +125,18 @@ export class Forwarder {
   readonly onHttp1 = (socket: Socket): void => {
     const id = this.#newId();
     this.link.send(Up.tunnel, 0, id, this.#connections.get(socket) ?? 0, noBytes);
-    this.#flow(id, new SocketPipe(socket), undefined, tunnelWindow);
+    const pipe = new SocketPipe(socket);
+    this.#flow(id, pipe, undefined, tunnelWindow);
+    const { onMessage } = pipe;
+    const { tunnelled } = this.#options;
+    if (tunnelled === undefined) return;
+    pipe.onMessage = (bytes) => {
+      const heldBytes = this.link.waitingBytes * tunnelReads;
+      if (bytes.length < largeReadBytes || heldBytes <= tunnelled.bytesMax)
+        return onMessage?.(bytes);
+      tunnelled.onClosed(socket);
+      socket.destroy();
+    };
   };
 
   readonly onHandled = (path: string, code: StatusCode, ms: number): void => {
@@ -137,6 +154,8 @@ export class Forwarder {
     this.#calls.set(id, call);
     call.onCancel = (reason) => this.#cancelled(id, cancelReasons.indexOf(reason));
     this.link.send(Up.unary, this.#slotOf(call, undefined), id, this.#leftMs(call), request);
+    // Otherwise every connection could add its requests until the end of the turn.
+    if (this.link.waitingBytes > 0) this.#options.onTurn(this.link.isFull);
   }
 
   #open(call: StreamCall, page: PageRequest | undefined): void {

@@ -299,7 +299,12 @@ export class Link {
   }
 }
 
-export const joined = (payload: Payload): Buffer =>
-  Array.isArray(payload) ? Buffer.concat(payload) : payload;
+/** The payload in one buffer. Its pieces must not be used afterwards, because their batches go back. */
+export function joined(payload: Payload): Buffer {
+  if (!Array.isArray(payload)) return payload;
+  const whole = Buffer.concat(payload);
+  if (payload instanceof LentMessage) payload.onWritten();
+  return whole;
+}
 
 export const jsonOf = <T>(payload: Payload): T => JSON.parse(joined(payload).toString()) as T;

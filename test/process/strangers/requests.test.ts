@@ -62,7 +62,12 @@ const left: Row[] = [
 
 /** These fill the budget for requests, or the limit on calls, before anything is refused. */
 const filling: Row[] = [
-  ["long wrong passwords", 1000, () => http2(login("app", long(900 * KiB))), ["client"]],
+  [
+    "long wrong passwords",
+    1000,
+    () => http2(login("app", long(900 * KiB))),
+    ["client", "thread", "proxy"],
+  ],
   ["long unknown users", 1000, () => http2(login(long(900 * KiB), "wrong")), ["client"]],
   ["forged tokens with large values", 1000, () => http2(put(futureToken, 900 * KiB)), ["client"]],
   [
@@ -82,9 +87,9 @@ const filling: Row[] = [
   ],
   [
     "unfinished bodies of HTTP/1",
-    1000,
+    3000,
     () => http1("POST /v3/kv/put", ["Content-Length: 2000000"], long(900 * KiB)),
-    ["client", "metrics", "proxy"],
+    ["client", "thread", "metrics", "proxy"],
   ],
   [
     "unfinished headers of HTTP/2",
@@ -102,7 +107,7 @@ const filling: Row[] = [
     "open watches",
     100,
     () => http2({ fields: callFields("Watch/Watch"), ...unfinished }, 2000),
-    ["client", "proxy"],
+    ["client", "thread", "proxy"],
   ],
   [
     "open pages",
@@ -114,7 +119,7 @@ const filling: Row[] = [
     "unfinished messages",
     1000,
     () => http2({ ...put("wrong", 900 * KiB), ...unfinished }),
-    ["client", "proxy"],
+    ["client", "thread", "proxy"],
   ],
 ];
 
@@ -144,14 +149,27 @@ const closed: Row[] = [
   ],
 ];
 
-for (const [rows, visitOf, budgetMiB] of [
-  [left, abandoned, 0],
-  // The budget is 64 MiB, and what it closes is garbage until the next collection.
-  [filling, abandoned, 128],
-  [closed, refused, 0],
+/**
+ * These rows miss the aim of 100 MiB (docs/security.md#clients-without-credentials). The budget for requests
+ * is 64 MiB, and as much again is garbage until the next collection. Or 32,768 open calls take 4 KB each.
+ * The metrics port drops bodies unread, and V8 lets 150 MB of those pile up.
+ * The proxy keeps a copy of each request and a second call. A client thread has a heap of its own, and each
+ * connection that waits for the main thread holds up to three reads of 64 KiB.
+ */
+const fillingMiB = { client: 128, peer: 128, metrics: 192, proxy: 192, thread: 352 };
+
+for (const [rows, visitOf] of [
+  [left, abandoned],
+  [filling, abandoned],
+  [closed, refused],
 ] as const) {
   for (const [name, connections, bytes, ports] of rows) {
-    const nuisance: Nuisance = { name, connections, budgetMiB, visit: () => visitOf(bytes()) };
-    for (const port of ports) withstands({ needs: "password", port, limitMiB: 512 }, nuisance);
+    for (const port of ports) {
+      const budgetMiB = rows === filling ? fillingMiB[port] : 0;
+      // A filled client thread does not fit in 512 MiB. By default, none starts below 2 GiB.
+      const limitMiB = rows === filling && port === "thread" ? 768 : 512;
+      const nuisance: Nuisance = { name, connections, budgetMiB, visit: () => visitOf(bytes()) };
+      withstands({ needs: "password", port, limitMiB }, nuisance);
+    }
   }
 }
