@@ -19,8 +19,8 @@ const tickMs = 50;
 const graceTicks = 40;
 /** While most handshakes stall, the room must turn over as fast as a thread can begin them. */
 export const floodGraceTicks = 3;
-/** So many more handshakes have stalled than succeeded when a flood is assumed. */
-const floodStalls = 100;
+/** A flood is assumed when the stalled handshakes took this much more than those that succeeded. */
+const floodBytes = 10 * MiB;
 
 export interface Handshake {
   /** All that the client has sent. Node reports no progress of a handshake, so this is polled. */
@@ -83,8 +83,8 @@ export class Handshakes {
   readonly #waiting = new Room((it) => it.bytesRead());
   #tick = 0;
   #isTicking = false;
-  /** Slow handshakes that failed, less those that succeeded, since the room was last empty. */
-  #stalls = 0;
+  /** The bytes of slow handshakes that failed, less those that succeeded, since the room was last empty. */
+  #stalledBytes = 0;
 
   constructor(clock: Pick<Clock, "after">) {
     this.#clock = clock;
@@ -100,13 +100,14 @@ export class Handshakes {
   /** Call it when the handshake has ended, in whatever way. */
   remove(handshake: Handshake, outcome: "trusted" | "failed"): void {
     const seat = this.#running.places.get(handshake);
-    if (seat !== undefined && outcome === "trusted") this.#countStalls(-1);
+    if (seat !== undefined && outcome === "trusted") this.#countStalls(-seat.bytes);
     // A stranger who leaves just before the end of the grace has stalled too.
-    else if (seat !== undefined && this.#ageOf(seat) > floodGraceTicks) this.#countStalls(1);
+    else if (seat !== undefined && this.#ageOf(seat) > floodGraceTicks)
+      this.#countStalls(seat.bytes);
     this.#waiting.remove(handshake);
     this.#running.remove(handshake);
     this.#admit();
-    if (this.#running.places.size === 0) this.#stalls = 0;
+    if (this.#running.places.size === 0) this.#stalledBytes = 0;
   }
 
   #ageOf({ sinceTick }: Seat): number {
@@ -114,7 +115,7 @@ export class Handshakes {
   }
 
   #countStalls(more: number): void {
-    this.#stalls = Math.max(0, Math.min(this.#stalls + more, 2 * floodStalls));
+    this.#stalledBytes = Math.max(0, Math.min(this.#stalledBytes + more, 2 * floodBytes));
   }
 
   #admit(): void {
@@ -130,9 +131,9 @@ export class Handshakes {
   #makeRoom(): boolean {
     for (const [handshake, seat] of this.#running.places) {
       if (this.#running.bytes < runningBytesMax) return true;
-      const grace = this.#stalls < floodStalls ? graceTicks : floodGraceTicks;
+      const grace = this.#stalledBytes < floodBytes ? graceTicks : floodGraceTicks;
       if (this.#ageOf(seat) <= grace) return false;
-      this.#countStalls(1);
+      this.#countStalls(seat.bytes);
       this.#running.drop(handshake);
     }
     return true;

@@ -75,6 +75,19 @@ test("a client waits for less than five seconds behind 4,000 that never answer",
   assert.equal(those("waiting").length, 0);
 });
 
+test("a few large handshakes that stall are taken for a flood at once", () => {
+  const { those, arrive, tick } = setUp();
+  arrive(100);
+  for (const client of those("running")) client.bytes = 110_000;
+  tick();
+  for (let ticks = 0; ticks < 50; ticks++) {
+    arrive(2);
+    for (const client of those("waiting")) client.bytes = 110_000;
+    tick();
+  }
+  assert.ok(those("waiting").length < 50);
+});
+
 test("strangers who leave just in time keep nobody waiting for longer", () => {
   const { those, arrive, end, tick } = setUp();
   arrive(4001);
