@@ -24,9 +24,18 @@ interface PagesOptions {
   readonly plainClients?: () => readonly string[];
 }
 
+const unreadBodyBytesMax = 16 << 10;
+
+/** No page reads a body. On a connection that stays open, Node would read all of it into garbage. */
+const hasLongBody = ({ httpVersionMajor, headers }: HttpRequest): boolean =>
+  httpVersionMajor === 1 &&
+  (headers["transfer-encoding"] !== undefined ||
+    Number(headers["content-length"]) > unreadBodyBytesMax);
+
 /** Returns a handler that serves the pages as etcd does. Unknown paths get 404. */
 export function pages(o: PagesOptions): (q: HttpRequest, r: HttpResponse) => void {
   return (request, response) => {
+    if (hasLongBody(request)) response.setHeader("Connection", "close");
     const gone = new AbortController();
     response.once("close", () => gone.abort());
     answer(o, request, gone.signal).then(

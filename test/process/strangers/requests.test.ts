@@ -152,11 +152,10 @@ const closed: Row[] = [
 /**
  * These rows miss the aim of 100 MiB (docs/security.md#clients-without-credentials). The budget for requests
  * is 64 MiB, and as much again is garbage until the next collection. Or 32,768 open calls take 4 KB each.
- * The metrics port drops bodies unread, and V8 lets 150 MB of those pile up.
  * The proxy keeps a copy of each request and a second call. A client thread has a heap of its own, and each
  * connection that waits for the main thread holds up to three reads of 64 KiB.
  */
-const fillingMiB = { client: 128, peer: 128, metrics: 192, proxy: 192, thread: 352 };
+const fillingMiB = { client: 128, peer: 128, metrics: 128, proxy: 192, thread: 352 };
 
 for (const [rows, visitOf] of [
   [left, abandoned],
