@@ -26,11 +26,10 @@ interface PagesOptions {
 
 const unreadBodyBytesMax = 16 << 10;
 
-/** No page reads a body. On a connection that stays open, Node would read all of it into garbage. */
-const hasLongBody = ({ httpVersionMajor, headers }: HttpRequest): boolean =>
-  httpVersionMajor === 1 &&
-  (headers["transfer-encoding"] !== undefined ||
-    Number(headers["content-length"]) > unreadBodyBytesMax);
+/** No page reads a body. On an HTTP/1 connection that stays open, Node would read all of it into garbage. */
+const hasLongBody = ({ headers }: HttpRequest): boolean =>
+  headers["transfer-encoding"] !== undefined ||
+  Number(headers["content-length"]) > unreadBodyBytesMax;
 
 /** Returns a handler that serves the pages as etcd does. Unknown paths get 404. */
 export function pages(o: PagesOptions): (q: HttpRequest, r: HttpResponse) => void {
