@@ -2,7 +2,7 @@
  * Runs background work, one slice per turn: physical compaction, and catching watchers up from the
  * history.
  */
-import type { Pin } from "../../core/mvcc/index.ts";
+import type { CompactedRow, Pin } from "../../core/mvcc/index.ts";
 import { revision } from "../../core/types.ts";
 import { errorOf } from "../../lib/caught.ts";
 import type { Cancel, Clock, Faults, Hit, Logger } from "../../ports/index.ts";
@@ -18,6 +18,8 @@ const unhashedMax = 10;
 const cheapHash = { rows: 100_000, bytes: 32 << 20 };
 /** A compaction of fewer slices reads its rows one by one. */
 const scannedSlicesMin = 8;
+/** 32 MiB. A compaction reads the sizes of later rows one by one. */
+const scannedRowsMax = 2 ** 21;
 /** How often blocked work is retried. etcd uses 100 ms for watchers. */
 const pollMs = 100;
 
@@ -130,13 +132,13 @@ export class Upkeep {
       hit = faults.hit("compactAfterCommitScheduledCompact");
       if (hit !== undefined) await hit;
       this.#compactionBegunMs = begun;
-      if (this.#isScanDue()) return await this.#scanSizes();
     }
     hit = faults.hit("compactAfterAcquiredBatchTxLock");
     if (hit !== undefined) await hit;
     measures.turns?.doing("compaction");
     const step = state.kv.compactStep(this.#deps.compactionBatch ?? state.keysOfTurn);
     measures.indexPauseMs.observe(clock.nowMs() - begun);
+    const scanMs = this.#isScanDue(step.rows) ? await this.#scanSizes() : 0;
     hit = faults.hit("compactBeforeCommitBatch");
     if (hit !== undefined) await hit;
     try {
@@ -157,7 +159,7 @@ export class Upkeep {
     if (step.rows.length > 0 || step.finished !== undefined) backend.commit();
     hit = faults.hit("compactAfterCommitBatch");
     if (hit !== undefined) await hit;
-    if (step.rows.length > 0) measures.compactionPauseMs.observe(clock.nowMs() - begun);
+    if (step.rows.length > 0) measures.compactionPauseMs.observe(clock.nowMs() - begun - scanMs);
     measures.compactedKeys += step.rows.length;
     if (step.finished !== undefined) {
       hit = faults.hit("compactAfterSetFinishedCompact");
@@ -176,33 +178,40 @@ export class Upkeep {
     return meta.scheduledCompactRevision > meta.finishedCompactRevision ? "later" : "idle";
   }
 
-  /** Whether the compaction may remove many rows which are not in memory. */
-  #isScanDue(): boolean {
+  /** Whether the compaction may remove many rows of unknown size. One slice serves as a sample. */
+  #isScanDue(sample: readonly CompactedRow[]): boolean {
+    if (this.#sizes !== undefined || sample.length === 0) return false;
     const { backend, kv, keysOfTurn } = this.#deps.state;
     const { rows = 0, logicalBytes } = backend.meta;
-    const uncachedShare = 1 - backend.tierBytes / logicalBytes;
-    const gets = (rows - kv.keyCount) * uncachedShare;
+    const gets = ((rows - kv.keyCount) * backend.unsized(sample)) / sample.length;
     return gets >= scannedSlicesMin * keysOfTurn && isScanCheaper(gets, rows, logicalBytes);
   }
 
-  /** The quota counts the bytes of removed rows, and the key index does not know them. */
-  async #scanSizes(): Promise<Progress> {
-    const { state, measures } = this.#deps;
+  /**
+   * The quota counts the bytes of removed rows, and the key index does not know them. Resolves to the
+   * milliseconds that the scan took.
+   */
+  async #scanSizes(): Promise<number> {
+    const { state, measures, clock } = this.#deps;
+    const begunMs = clock.nowMs();
     const { backend, kv } = state;
     const isCurrent = () =>
       backend === state.backend && !state.restoring && !this.#compaction.stopped;
-    const sizes = new RowSizes(backend.meta.rows ?? 0);
+    const sizes = new RowSizes(scannedRowsMax);
+    let room = scannedRowsMax;
     const end = { main: kv.compactRevision + 1, sub: 0 };
     try {
       for await (const rows of backend.scanRev({ main: 0, sub: 0 }, end)) {
         measures.turns?.doing("compaction");
-        if (!isCurrent() || !sizes.add(rows)) break;
+        room -= rows.length;
+        if (!isCurrent() || room < 0) break;
+        for (const { main, sub, value } of rows) sizes.add(main, sub, value.length);
       }
     } catch (error) {
       if (isCurrent()) throw error;
     }
     if (isCurrent()) this.#sizes = sizes;
-    return "more";
+    return clock.nowMs() - begunMs;
   }
 
   /** Hashes the history before the next compaction. Returns false if a snapshot replaced it. */

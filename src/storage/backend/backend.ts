@@ -5,7 +5,7 @@ import { type Hit, pause, type Reclaim, type Row } from "../../ports/index.ts";
 import { EngineDamage } from "./damage.ts";
 import { kindRange, revKeyBytes, revRowKey, rowKey } from "./keys.ts";
 import { decodeMeta } from "./meta.ts";
-import { LargeRowSizes, type RowSizes } from "./row-sizes.ts";
+import { RowSizes } from "./row-sizes.ts";
 import { MemoryTier } from "./tier.ts";
 import {
   BackendError,
@@ -28,6 +28,8 @@ const fetchRows = 1024;
 const firstFetchRows = 32;
 /** Later reads are sized for about this many bytes. */
 const fetchBytes = 4 * 1024 * 1024;
+/** 8 MiB. A compaction reads the sizes of older rows. */
+const sizedRowsMax = 2 ** 19;
 /** How long `close` waits for a merge. */
 const mergeGraceMs = 1000;
 
@@ -40,7 +42,7 @@ export class Backend {
   readonly #options: BackendOptions;
   readonly #tier: MemoryTier;
   readonly #writes: WriteBehind;
-  readonly #largeSizes = new LargeRowSizes();
+  readonly #putSizes = new RowSizes(sizedRowsMax);
   #meta: BackendMeta;
   #metaChanged = false;
   /** Ahead of `#meta.logicalBytes` until the next commit. */
@@ -107,7 +109,7 @@ export class Backend {
       : { key: revRowKey(main, sub, true), value: bytes };
     if (!isCached) this.#uncachedSeq = seq;
     this.#writes.add({ kind: "put", key: row.key, value: row.value });
-    this.#largeSizes.add(main, sub, row.value.byteLength);
+    this.#putSizes.add(main, sub, row.value.byteLength);
     const size = row.key.byteLength - 1 + row.value.byteLength;
     this.#logicalBytes += size;
     if (this.#rows !== undefined) this.#rows++;
@@ -153,11 +155,12 @@ export class Backend {
       const some = rows.slice(from, from + fetchRows);
       const sizes = await this.#sizes(some, known);
       for (let i = 0; i < some.length; i++) {
-        const { main, sub, tombstone } = some[i] as RemovedRow;
+        const row = some[i] as RemovedRow;
+        const { main, sub, tombstone } = row;
         const size = sizes[i];
         if (size === undefined) continue;
         this.#tier.remove(main, sub);
-        this.#largeSizes.remove(main, sub, size);
+        this.#putSizes.remove(row);
         this.#writes.nextSeq();
         this.#writes.add({ kind: "delete", key: revRowKey(main, sub, tombstone) });
         this.#logicalBytes -= rowBytes(size, tombstone);
@@ -165,6 +168,11 @@ export class Backend {
         this.#deletedRows++;
       }
     }
+  }
+
+  /** How many of these rows `remove` would read for their sizes, unless they are `known`. */
+  unsized(rows: readonly RowId[]): number {
+    return rows.reduce((count, row) => count + (this.#sizeInMemory(row) === undefined ? 1 : 0), 0);
   }
 
   /** By how much `remove` would lower `meta.logicalBytes`. */
@@ -444,12 +452,13 @@ export class Backend {
     }
   }
 
+  #sizeInMemory(row: RowId): number | undefined {
+    return this.#putSizes.of(row) ?? this.#tier.get(row.main, row.sub)?.byteLength;
+  }
+
   /** Bytes of the rows' values; undefined for rows that do not exist. */
   async #sizes(rows: readonly RemovedRow[], known?: RowSizes): Promise<(number | undefined)[]> {
-    const sizes = rows.map(
-      (row) =>
-        known?.of(row) ?? this.#tier.get(row.main, row.sub)?.byteLength ?? this.#largeSizes.of(row),
-    );
+    const sizes = rows.map((row) => known?.of(row) ?? this.#sizeInMemory(row));
     const missing = rows.flatMap((_, i) => (sizes[i] === undefined ? [i] : []));
     if (this.#writes.writtenSeq < this.#uncachedSeq) await this.#writes.drained(this.#uncachedSeq);
     let bytes = 0;

@@ -10,6 +10,7 @@
  */
 import { AssertionError } from "../../lib/assert.ts";
 import { readU64, revKeyBytes, writeRevKey } from "./keys.ts";
+import { RecentHistory } from "./tier-history.ts";
 import { hashOf, Shard, shardBytesLeast, slotWords } from "./tier-shard.ts";
 
 const usualSlabBytes = 256 * 1024;
@@ -18,14 +19,16 @@ const unusedBytesMax = 64;
 const shardCount = 256;
 const headerBytes = 4;
 const tombstoneMark = 0x80000000;
-/** Marks in a slot's offset: the row has been read; a later revision of its key exists. */
+/** Marks in a slot's offset: the row has been read; it is neither current nor recent history. */
 const readMark = 0x80000000;
-const replacedMark = 0x40000000;
-const offsetMask = replacedMark - 1;
-/** A slab is stale if at most this share of it holds current rows. */
-const currentShareOfStale = 1 / 8;
-/** Stale slabs keep this share of the budget, for readers that are slightly behind. */
-const staleShare = 1 / 16;
+const expiredMark = 0x40000000;
+const offsetMask = expiredMark - 1;
+/** Recent history takes at most this share of the budget. */
+const historyShare = 1 / 16;
+/** A slab is stale if at most this share of it holds rows that have not expired. */
+const wantedShareOfStale = 1 / 2;
+/** This many stale slabs stay. If keys are overwritten in order, they expire whole and need no copy. */
+const staleSlabsMax = 4;
 /** Limits one `evict` to about 2 ms. That is still more rows than one unit of writes adds. */
 const rowsPerEviction = 8192;
 const slabsKeptPerEviction = 64;
@@ -40,8 +43,8 @@ interface Slab {
   used: number;
   /** Rows the table still points to. */
   live: number;
-  /** Bytes in `bytes` of the live rows that are neither replaced nor tombstones. */
-  currentBytes: number;
+  /** Bytes in `bytes` of the live rows that have not expired. */
+  wantedBytes: number;
   /** Sequence number of the newest dirty row in it. */
   dirtySeq: number;
   /** Number of the last prefetch that put rows in. */
@@ -67,6 +70,7 @@ export class MemoryTier {
   /** The stale slabs, in the order in which they became stale. */
   readonly #stale = new Set<Slab>();
   #staleBytes = 0;
+  readonly #history: RecentHistory;
   readonly #freeIds: number[] = [];
   /**
    * The slabs being filled. Rows that the engine has are kept apart from dirty rows, so that a dirty
@@ -86,6 +90,12 @@ export class MemoryTier {
     this.#bytesMax = bytesMax;
     this.#sharedSlabBytes = slabBytes;
     this.#ownSlabFrom = slabBytes / 4;
+    this.#history = new RecentHistory(bytesMax * historyShare, (main, sub) => {
+      const hash = hashOf(main, sub);
+      const shard = this.#shards[hash & (shardCount - 1)] as Shard;
+      const slot = this.#find(shard, hash, main, sub);
+      if (slot >= 0) this.#expire(shard, slot);
+    });
   }
 
   /** Bytes of all slabs and of the table that finds their rows. */
@@ -132,8 +142,8 @@ export class MemoryTier {
     if (kept === undefined) b.set(value, valueStart);
     slab.used = valueStart + inSlab;
     if (seq > slab.dirtySeq) slab.dirtySeq = seq;
-    this.#insert(slab, tombstone ? at | replacedMark : at, main, sub);
-    if (!tombstone) slab.currentBytes += slab.used - at;
+    this.#insert(slab, tombstone ? at | expiredMark : at, main, sub);
+    if (!tombstone) slab.wantedBytes += slab.used - at;
     // A slab is a whole ArrayBuffer; a plain view costs half of what Buffer.subarray does.
     return {
       key: new Uint8Array(b.buffer, at + headerBytes, keyBytes),
@@ -160,12 +170,15 @@ export class MemoryTier {
     (this.#lastPut as Slab).prefetch = this.#prefetches;
   }
 
-  /** Notes that the row's key has a later revision, so that `evictStale` may drop the row. */
+  /**
+   * Notes that the row's key has a later revision. Once the row has left the recent history,
+   * `evictStale` may drop it. The row need not be here yet: a watcher may be about to fetch it.
+   */
   replaced(main: number, sub: number): void {
     const hash = hashOf(main, sub);
     const shard = this.#shards[hash & (shardCount - 1)] as Shard;
     const slot = this.#find(shard, hash, main, sub);
-    if (slot >= 0) this.#markReplaced(shard, slot);
+    this.#history.add(main, sub, slot < 0 ? 0 : this.#valueBytes(shard, slot));
   }
 
   /** Forgets a row. */
@@ -175,7 +188,7 @@ export class MemoryTier {
     const slot = this.#find(shard, hash, main, sub);
     if (slot < 0) return;
     const slab = this.#byId[shard.words[slot + 1] as number] as Slab;
-    this.#markReplaced(shard, slot);
+    this.#expire(shard, slot);
     this.#take(shard, slot);
     if (--slab.live === 0 && !this.#isOpen(slab)) this.#drop(slab);
   }
@@ -201,11 +214,11 @@ export class MemoryTier {
   }
 
   /**
-   * Evicts the oldest stale slabs while they exceed their share, also within the budget. Their
-   * current rows are copied and stay. Rows newer than `writtenSeq` stay.
+   * Evicts all but the newest stale slabs, also within the budget. Rows that have not expired are
+   * copied and stay. Rows newer than `writtenSeq` stay.
    */
   evictStale(writtenSeq: number): void {
-    const bytesMax = this.#bytesMax * staleShare;
+    const bytesMax = staleSlabsMax * this.#sharedSlabBytes;
     if (this.#staleBytes <= bytesMax) return;
     const heldFrom = this.#heldFrom();
     let rows = 0;
@@ -214,7 +227,7 @@ export class MemoryTier {
       if (this.#staleBytes <= bytesMax || rows >= rowsPerEviction) return;
       if (slab.dirtySeq <= writtenSeq && slab.prefetch < heldFrom) {
         rows += 1 + slab.live;
-        this.#evictSlab(slab, isCurrent);
+        this.#evictSlab(slab, isWanted);
       } else if (++kept > slabsKeptPerEviction) return;
     }
   }
@@ -225,18 +238,23 @@ export class MemoryTier {
     return Math.min(Math.max(1, this.#prefetches), oldest?.from ?? Number.POSITIVE_INFINITY);
   }
 
-  #markReplaced({ words }: Shard, slot: number): void {
+  #valueBytes({ words }: Shard, slot: number): number {
+    const { bytes } = this.#byId[words[slot + 1] as number] as Slab;
+    return bytes.readUInt32LE((words[slot + 2] as number) & offsetMask) & ~tombstoneMark;
+  }
+
+  #expire({ words }: Shard, slot: number): void {
     const word = words[slot + 2] as number;
-    if (!isCurrent(word)) return;
-    words[slot + 2] = word | replacedMark;
+    if (!isWanted(word)) return;
+    words[slot + 2] = word | expiredMark;
     const slab = this.#byId[words[slot + 1] as number] as Slab;
     const valueBytes = slab.value ? 0 : slab.bytes.readUInt32LE(word & offsetMask);
-    slab.currentBytes -= headerBytes + revKeyBytes + valueBytes;
+    slab.wantedBytes -= headerBytes + revKeyBytes + valueBytes;
     if (!this.#isOpen(slab)) this.#noteIfStale(slab);
   }
 
   #noteIfStale(slab: Slab): void {
-    if (slab.currentBytes > slab.used * currentShareOfStale || this.#stale.has(slab)) return;
+    if (slab.wantedBytes > slab.used * wantedShareOfStale || this.#stale.has(slab)) return;
     this.#stale.add(slab);
     this.#staleBytes += slab.size;
   }
@@ -268,15 +286,24 @@ export class MemoryTier {
           this.#toBack(slab);
           return;
         }
-        this.#take(shard, slot);
-        if (stays(word)) {
-          this.put(main, sub, tombstone, b.subarray(valueStart, valueStart + length), 0);
-          if (!isCurrent(word)) this.replaced(main, sub);
-        }
+        if (stays(word)) this.#move(shard, slot, b.subarray(at, valueStart + length));
+        else this.#take(shard, slot);
       }
       at = valueStart + length;
     }
     this.#drop(slab);
+  }
+
+  /** Copies a row, with its length and key, to the newest slab. It loses its mark of being read. */
+  #move({ words }: Shard, slot: number, row: Uint8Array): void {
+    const slab = this.#room(row.byteLength, undefined, false);
+    const word = words[slot + 2] as number;
+    words[slot + 1] = slab.id;
+    words[slot + 2] = slab.used | (word & expiredMark);
+    slab.bytes.set(row, slab.used);
+    slab.used += row.byteLength;
+    slab.live++;
+    if (isWanted(word)) slab.wantedBytes += row.byteLength;
   }
 
   #isOpen(slab: Slab): boolean {
@@ -305,7 +332,7 @@ export class MemoryTier {
       size: bytes + (value?.buffer.byteLength ?? 0),
       used: 0,
       live: 0,
-      currentBytes: 0,
+      wantedBytes: 0,
       dirtySeq: 0,
       prefetch: 0,
     };
@@ -357,7 +384,7 @@ export class MemoryTier {
 }
 
 const wasRead = (word: number): boolean => word >= readMark;
-const isCurrent = (word: number): boolean => (word & replacedMark) === 0;
+const isWanted = (word: number): boolean => (word & expiredMark) === 0;
 
 const isAlone = ({ byteLength, buffer }: Uint8Array): boolean =>
   buffer.byteLength - byteLength <= unusedBytesMax;

@@ -11,16 +11,10 @@ import { memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts
 const compact = (member: Member, at: number): Promise<unknown> =>
   answer((reply) => member.proposals.compact(at, true, reply));
 
-/** Compacts a history that is not in memory. Resolves to the rows that were read one by one. */
-async function compactCold(keys: number): Promise<number> {
+/** Compacts a history that is not in memory. Resolves to the rows read one by one, and the scans. */
+async function compactCold(keys: number, hasRestarted: boolean): Promise<[number, number]> {
   await using dir = await tempDir();
-  const options = memberOptions(dir.path, { keysOfTurn: 10 });
-  const writer = await startMember(options);
-  const puts = Array.from({ length: 600 }, (_, i) =>
-    put(writer, `k${i % keys}`, "v".repeat(1000 + i)),
-  );
-  const revision = Math.max(...(await Promise.all(puts)));
-  await writer.stop();
+  const options = memberOptions(dir.path, { keysOfTurn: 10, tierBytes: 1, slabBytes: 4096 });
   let gets = 0;
   const openEngine = async (path: string): Promise<Engine> => {
     const engine = await openRocksEngine(path);
@@ -31,23 +25,43 @@ async function compactCold(keys: number): Promise<number> {
     };
     return engine;
   };
-  const member = await startMember(options, memberPorts({ openEngine }));
-  await compact(member, revision);
+  let member = await startMember(options, memberPorts({ openEngine }));
+  const puts = Array.from({ length: 600 }, (_, i) =>
+    put(member, `k${i % keys}`, "v".repeat(1000 + i)),
+  );
+  const revision = Math.max(...(await Promise.all(puts)));
+  if (hasRestarted) {
+    await member.stop();
+    member = await startMember(options, memberPorts({ openEngine }));
+  }
   const { backend } = member.state;
-  const left = (await Array.fromAsync(backend.scanRev({ main: 0, sub: 0 }))).flat();
+  await backend.fence();
+  const scanRev = backend.scanRev.bind(backend);
+  let scans = 0;
+  backend.scanRev = (from, to) => {
+    scans++;
+    return scanRev(from, to);
+  };
+  await compact(member, revision);
+  const left = (await Array.fromAsync(scanRev({ main: 0, sub: 0 }))).flat();
   const bytes = left.reduce((sum, row) => sum + row.revisionKey.length + row.value.length, 0);
   const { rows, logicalBytes } = backend.meta;
   await member.stop();
   assert.deepEqual([left.length, rows, logicalBytes], [keys, keys, bytes]);
-  return gets;
+  // One scan is for the hash of the compaction.
+  return [gets, scans - 1];
 }
 
 test("a compaction of most rows gets their sizes from one scan", async () => {
-  assert.equal(await compactCold(20), 0);
+  assert.deepEqual(await compactCold(20, true), [0, 1]);
 });
 
 test("a compaction of few rows reads only those", async () => {
-  assert.equal(await compactCold(570), 30);
+  assert.deepEqual(await compactCold(570, true), [30, 0]);
+});
+
+test("a compaction reads no row that was put since the start", async () => {
+  assert.deepEqual(await compactCold(20, false), [0, 0]);
 });
 
 test("the time of a compaction leaves out the idle time before it", async () => {

@@ -420,10 +420,10 @@ test("Backend.prefetch reads few rows beyond its limit of bytes", async () => {
   }
 });
 
-test("Backend.remove reads no large row that was put since the start, and removes it only once", async () => {
+test("Backend.remove reads no row that was put since the start, and removes it only once", async () => {
   const { backend, engine } = await open({ tierBytesMax: 1 << 20 });
   const rows = Array.from({ length: 40 }, (_, i) => ({ main: 2, sub: i, tombstone: false }));
-  for (const { main, sub } of rows) backend.put(main, sub, false, Buffer.alloc(200_000 + sub));
+  for (const { main, sub } of rows) backend.put(main, sub, false, Buffer.alloc(200 + 5000 * sub));
   backend.commit();
   await backend.fence();
   backend.commit();

@@ -175,6 +175,43 @@ for (const size of [256, 100_000]) {
   });
 }
 
+for (const size of [256, 4096]) {
+  test(`MemoryTier holds current values of ${size} bytes and recent history under random overwrites`, () => {
+    const keys = Math.floor((8 << 20) / size);
+    const picks = fc.sample(fc.noBias(fc.nat(keys - 1)), { seed: size, numRuns: 5 * keys });
+    const tier = new MemoryTier(256 << 20);
+    const current: number[] = [];
+    const replaced: number[] = [];
+    const wantedBytes = (keys + 1024) * (size + 40);
+    for (const [i, key] of [...Array(keys).keys(), ...picks].entries()) {
+      const main = i + 1;
+      tier.put(main, 0, false, value(main, 0, size), main);
+      const previous = current[key];
+      current[key] = main;
+      if (previous === undefined) continue;
+      tier.replaced(previous, 0);
+      replaced.push(previous);
+      tier.evictStale(main - 20);
+      assert.ok(tier.has(replaced.at(-1024) ?? previous, 0), `history at revision ${main}`);
+      assert.ok(tier.bytes < 2 * wantedBytes, `${tier.bytes} bytes at revision ${main}`);
+    }
+    for (const main of [...current, ...replaced.slice(-1024)]) {
+      assert.deepEqual(tier.get(main, 0), value(main, 0, size));
+    }
+  });
+}
+
+test("MemoryTier drops a replaced value that was fetched after it was replaced", () => {
+  const tier = new MemoryTier(256 << 20);
+  for (let main = 1; main <= 10_000; main++) {
+    tier.replaced(main, 0);
+    tier.beginPrefetch();
+    tier.putFetched(main, 0, false, value(main, 0, 4096));
+    tier.evictStale(0);
+  }
+  assert.ok(tier.bytes < 8 << 20, `${tier.bytes} bytes`);
+});
+
 test("MemoryTier stays within its budget when dirty rows lie between fetched ones", () => {
   const tier = new MemoryTier(1 << 20);
   for (let main = 1; main <= 100; main++) {
