@@ -41,8 +41,7 @@ metadata:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/backup-objects.test.ts compares its fields with src/operator/types/backup.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -376,29 +375,31 @@ spec:
                 job:
                   description: Settings for the pods of the Jobs, in addition to the cluster's spec.job.
                   type: object
+                  # begin job (backup): generated from tools/generate/job-schema.yaml
                   x-kubernetes-validations:
-                    - rule: >-
-                        !has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))
+                    - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
                       fieldPath: .volumeMounts
-                      message: "add each volume that volumeMounts names to volumes"
-                    - rule: >-
-                        !has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m,
-                        (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))
+                      message: add each volume that volumeMounts names to volumes
+                    - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
                       fieldPath: .initContainers
-                      message: "add each volume that initContainers mount to volumes"
+                      message: add each volume that initContainers mount to volumes
                   properties:
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                           message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                     annotations:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 4096}
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                           message: "choose annotations outside quoin.dev/: the operator sets those"
@@ -406,45 +407,79 @@ spec:
                       description: Resources of the Job's container. The default requests 50m CPU and 128Mi of memory.
                       type: object
                       properties:
-                        limits: &quantities
+                        limits:
                           type: object
                           maxProperties: 16
                           additionalProperties:
-                            anyOf: [{type: integer}, {type: string}]
+                            anyOf:
+                              - type: integer
+                              - type: string
                             x-kubernetes-int-or-string: true
-                            pattern: '^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$'
-                        requests: *quantities
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
                     tolerations:
                       type: array
                       maxItems: 32
                       items:
                         type: object
                         properties:
-                          key: {type: string, maxLength: 317}
-                          operator: {type: string, enum: [Exists, Equal]}
-                          value: {type: string, maxLength: 63}
-                          effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                          tolerationSeconds: {type: integer, format: int64}
+                          key:
+                            type: string
+                            maxLength: 317
+                          operator:
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            type: string
+                            maxLength: 63
+                          effect:
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            type: integer
+                            format: int64
                     nodeSelector:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                     imagePullSecrets:
                       type: array
                       maxItems: 16
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, minLength: 1, maxLength: 253}
-                    # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
@@ -453,34 +488,74 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
                     initContainers:
                       description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
-                          image: {type: string, minLength: 1, maxLength: 512}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 512
                           volumeMounts:
                             type: array
                             maxItems: 32
-                            items: {type: object, required: [name, mountPath], x-kubernetes-preserve-unknown-fields: true, properties: {name: {type: string, maxLength: 63}, mountPath: {type: string}}}
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - mountPath
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 63
+                                mountPath:
+                                  type: string
                         x-kubernetes-validations:
                           - rule: self.name != 'quoin'
                             message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
@@ -489,13 +564,18 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
                         x-kubernetes-validations:
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
@@ -504,14 +584,22 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [mountPath]
+                      x-kubernetes-list-map-keys:
+                        - mountPath
                       items:
                         type: object
-                        required: [name, mountPath]
+                        required:
+                          - name
+                          - mountPath
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63}
-                          mountPath: {type: string, maxLength: 256, pattern: '^(/\.?[^/.][^/]*)+/?$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
                         x-kubernetes-validations:
                           - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
                             message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
@@ -523,16 +611,26 @@ spec:
                       maxItems: 64
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_]*$'}
-                          value: {type: string, maxLength: 4096}
-                          valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "As in a container, for example secretKeyRef."}
+                          name:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          value:
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: As in a container, for example secretKeyRef.
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.valueFrom)
-                            message: "set exactly one of value and valueFrom"
+                            message: set exactly one of value and valueFrom
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       x-kubernetes-validations:
                         - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
                           message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
@@ -543,21 +641,40 @@ spec:
                       items:
                         type: object
                         properties:
-                          prefix: {type: string, maxLength: 128}
-                          secretRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
-                          configMapRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
                         x-kubernetes-validations:
                           - rule: has(self.secretRef) != has(self.configMapRef)
-                            message: "set exactly one of secretRef and configMapRef"
+                            message: set exactly one of secretRef and configMapRef
                           - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
                             message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
                     scratchSize:
-                      description: >-
-                        Size limit of the temporary space that verification by Restore uses. The default is twice the cluster's
-                        storage.size.
+                      description: Size limit of the temporary space that verification by Restore uses. The default is twice the cluster's storage.size.
                       type: string
                       maxLength: 32
-                      pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
+                      pattern: ^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$
+                  # end job
                 deletionPolicy:
                   description: Whether the stored backup is kept or deleted when this object is deleted.
                   type: string
@@ -646,8 +763,7 @@ spec:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/backup-objects.test.ts compares its fields with src/operator/types/backup.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -1013,75 +1129,111 @@ spec:
                 job:
                   description: Settings for the pods of the Jobs, in addition to the cluster's spec.job.
                   type: object
+                  # begin job (backup): generated from tools/generate/job-schema.yaml
                   x-kubernetes-validations:
-                    - rule: >-
-                        !has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))
+                    - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
                       fieldPath: .volumeMounts
-                      message: "add each volume that volumeMounts names to volumes"
-                    - rule: >-
-                        !has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m,
-                        (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))
+                      message: add each volume that volumeMounts names to volumes
+                    - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
                       fieldPath: .initContainers
-                      message: "add each volume that initContainers mount to volumes"
+                      message: add each volume that initContainers mount to volumes
                   properties:
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                           message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                     annotations:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 4096}
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                           message: "choose annotations outside quoin.dev/: the operator sets those"
                     resources:
                       description: Resources of the Job's container. The default requests 50m CPU and 128Mi of memory.
                       type: object
-                      properties: &resources
-                        limits: &quantities
+                      properties:
+                        limits:
                           type: object
                           maxProperties: 16
                           additionalProperties:
-                            anyOf: [{type: integer}, {type: string}]
+                            anyOf:
+                              - type: integer
+                              - type: string
                             x-kubernetes-int-or-string: true
-                            pattern: '^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$'
-                        requests: *quantities
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
                     tolerations:
                       type: array
                       maxItems: 32
                       items:
                         type: object
                         properties:
-                          key: {type: string, maxLength: 317}
-                          operator: {type: string, enum: [Exists, Equal]}
-                          value: {type: string, maxLength: 63}
-                          effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                          tolerationSeconds: {type: integer, format: int64}
+                          key:
+                            type: string
+                            maxLength: 317
+                          operator:
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            type: string
+                            maxLength: 63
+                          effect:
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            type: integer
+                            format: int64
                     nodeSelector:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                     imagePullSecrets:
                       type: array
                       maxItems: 16
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, minLength: 1, maxLength: 253}
-                    # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
@@ -1090,34 +1242,74 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
                     initContainers:
                       description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
-                          image: {type: string, minLength: 1, maxLength: 512}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 512
                           volumeMounts:
                             type: array
                             maxItems: 32
-                            items: {type: object, required: [name, mountPath], x-kubernetes-preserve-unknown-fields: true, properties: {name: {type: string, maxLength: 63}, mountPath: {type: string}}}
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - mountPath
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 63
+                                mountPath:
+                                  type: string
                         x-kubernetes-validations:
                           - rule: self.name != 'quoin'
                             message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
@@ -1126,13 +1318,18 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
                         x-kubernetes-validations:
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
@@ -1141,14 +1338,22 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [mountPath]
+                      x-kubernetes-list-map-keys:
+                        - mountPath
                       items:
                         type: object
-                        required: [name, mountPath]
+                        required:
+                          - name
+                          - mountPath
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63}
-                          mountPath: {type: string, maxLength: 256, pattern: '^(/\.?[^/.][^/]*)+/?$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
                         x-kubernetes-validations:
                           - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
                             message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
@@ -1160,16 +1365,26 @@ spec:
                       maxItems: 64
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_]*$'}
-                          value: {type: string, maxLength: 4096}
-                          valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "As in a container, for example secretKeyRef."}
+                          name:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          value:
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: As in a container, for example secretKeyRef.
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.valueFrom)
-                            message: "set exactly one of value and valueFrom"
+                            message: set exactly one of value and valueFrom
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       x-kubernetes-validations:
                         - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
                           message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
@@ -1180,21 +1395,40 @@ spec:
                       items:
                         type: object
                         properties:
-                          prefix: {type: string, maxLength: 128}
-                          secretRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
-                          configMapRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
                         x-kubernetes-validations:
                           - rule: has(self.secretRef) != has(self.configMapRef)
-                            message: "set exactly one of secretRef and configMapRef"
+                            message: set exactly one of secretRef and configMapRef
                           - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
                             message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
                     scratchSize:
-                      description: >-
-                        Size limit of the temporary space that verification by Restore uses. The default is twice the cluster's
-                        storage.size.
+                      description: Size limit of the temporary space that verification by Restore uses. The default is twice the cluster's storage.size.
                       type: string
                       maxLength: 32
-                      pattern: '^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$'
+                      pattern: ^[0-9]+(\.[0-9]+)?([EPTGMk]|[EPTGMK]i)?$
+                  # end job
                 schedule: &cron
                   description: |-
                     As in a CronJob: five cron fields (minute, hour, day of month, month, day of week), a macro such as @daily,
@@ -1513,7 +1747,15 @@ spec:
                     resources:
                       description: Resources of the archiver's container, which also takes backups. The default is job.resources.
                       type: object
-                      properties: *resources
+                      properties:
+                        limits: &quantities
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf: [{type: integer}, {type: string}]
+                            x-kubernetes-int-or-string: true
+                            pattern: '^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$'
+                        requests: *quantities
                 successfulBackupsHistoryLimit:
                   description: >-
                     How many successful EtcdBackup objects are kept. It does not affect stored backups. The newest verified
@@ -1665,8 +1907,7 @@ spec:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/crd.test.ts compares its fields with src/operator/types/cluster.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -1875,152 +2116,257 @@ spec:
                     Settings for the pods of this cluster's Jobs, including backups. Members do not get them. A Job that mounts a
                     member's volume keeps the security contexts and the scheduler of spec.pod.
                   type: object
-                  x-kubernetes-validations: &jobRules
-                    - rule: >-
-                        !has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))
+                  # begin job (cluster): generated from tools/generate/job-schema.yaml
+                  x-kubernetes-validations:
+                    - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
                       fieldPath: .volumeMounts
-                      message: "add each volume that volumeMounts names to volumes"
-                    - rule: >-
-                        !has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m,
-                        (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))
+                      message: add each volume that volumeMounts names to volumes
+                    - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
                       fieldPath: .initContainers
-                      message: "add each volume that initContainers mount to volumes"
+                      message: add each volume that initContainers mount to volumes
                   properties:
-                    resources:
-                      description: For the Jobs that save and delete backups. A Job that mounts a member's volume has spec.resources.
-                      type: object
-                      properties:
-                        limits: *quantities
-                        requests: *quantities
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                           message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                     annotations:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 4096}
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                           message: "choose annotations outside quoin.dev/: the operator sets those"
-                    # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
-                    securityContext: &securityContext
+                    resources:
+                      description: For the Jobs that save and delete backups. A Job that mounts a member's volume has spec.resources.
+                      type: object
+                      properties:
+                        limits:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                    securityContext:
                       description: The pod's security context. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    containerSecurityContext: &containerSecurityContext
+                    containerSecurityContext:
                       description: The security context of Quoin's container. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
-                    initContainers: &initContainers
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
+                    initContainers:
                       description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
-                          image: {type: string, minLength: 1, maxLength: 512}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 512
                           volumeMounts:
                             type: array
                             maxItems: 32
-                            items: {type: object, required: [name, mountPath], x-kubernetes-preserve-unknown-fields: true, properties: {name: {type: string, maxLength: 63}, mountPath: {type: string}}}
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - mountPath
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 63
+                                mountPath:
+                                  type: string
                         x-kubernetes-validations:
                           - rule: self.name != 'quoin'
                             message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
-                    volumes: &volumes
+                    volumes:
                       description: Additional volumes, as in a pod.
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
                         x-kubernetes-validations:
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
-                    volumeMounts: &volumeMounts
+                    volumeMounts:
                       description: Additional mounts of Quoin's container.
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [mountPath]
+                      x-kubernetes-list-map-keys:
+                        - mountPath
                       items:
                         type: object
-                        required: [name, mountPath]
+                        required:
+                          - name
+                          - mountPath
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63}
-                          mountPath: {type: string, maxLength: 256, pattern: '^(/\.?[^/.][^/]*)+/?$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
                         x-kubernetes-validations:
                           - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
                             message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "mount one of your own volumes: Quoin's container already has the operator's"
-                    env: &env
+                    env:
                       description: Variables of Quoin's container.
                       type: array
                       maxItems: 64
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_]*$'}
-                          value: {type: string, maxLength: 4096}
-                          valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "As in a container, for example secretKeyRef."}
+                          name:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          value:
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: As in a container, for example secretKeyRef.
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.valueFrom)
-                            message: "set exactly one of value and valueFrom"
+                            message: set exactly one of value and valueFrom
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       x-kubernetes-validations:
                         - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
                           message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
-                    envFrom: &envFrom
+                    envFrom:
                       description: Secrets and ConfigMaps whose keys become variables of Quoin's container. No key may start with ETCD_.
                       type: array
                       maxItems: 16
                       items:
                         type: object
                         properties:
-                          prefix: {type: string, maxLength: 128}
-                          secretRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
-                          configMapRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
                         x-kubernetes-validations:
                           - rule: has(self.secretRef) != has(self.configMapRef)
-                            message: "set exactly one of secretRef and configMapRef"
+                            message: set exactly one of secretRef and configMapRef
                           - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
                             message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
+                  # end job
                 pod:
                   description: Settings for the members' pods. A change restarts the members one at a time.
                   type: object
@@ -2095,17 +2441,139 @@ spec:
                           labelSelector:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                    securityContext: *securityContext
-                    containerSecurityContext: *containerSecurityContext
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
-                    volumes: *volumes
-                    volumeMounts: *volumeMounts
-                    envFrom: *envFrom
+                    # begin job (pod): generated from tools/generate/job-schema.yaml
+                    securityContext:
+                      description: The pod's security context. Each field replaces its default.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
+                      x-kubernetes-validations:
+                        - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
+                          message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
+                    containerSecurityContext:
+                      description: The security context of Quoin's container. Each field replaces its default.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
+                      x-kubernetes-validations:
+                        - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
+                          message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
+                    volumes:
+                      description: Additional volumes, as in a pod.
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      items:
+                        type: object
+                        required:
+                          - name
+                        x-kubernetes-preserve-unknown-fields: true
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                        x-kubernetes-validations:
+                          - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
+                            message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
+                    volumeMounts:
+                      description: Additional mounts of Quoin's container.
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - mountPath
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - mountPath
+                        x-kubernetes-preserve-unknown-fields: true
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
+                        x-kubernetes-validations:
+                          - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
+                            message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
+                          - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
+                            message: "mount one of your own volumes: Quoin's container already has the operator's"
+                    envFrom:
+                      description: Secrets and ConfigMaps whose keys become variables of Quoin's container. No key may start with ETCD_.
+                      type: array
+                      maxItems: 16
+                      items:
+                        type: object
+                        properties:
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                        x-kubernetes-validations:
+                          - rule: has(self.secretRef) != has(self.configMapRef)
+                            message: set exactly one of secretRef and configMapRef
+                          - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
+                            message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
+                    # end job
                     containers:
                       description: Containers that run beside the member. Jobs do not get them.
                       type: array
@@ -2835,61 +3303,306 @@ spec:
                             Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data
                             directory.
                           type: boolean
-                        job: &job
+                        job:
                           description: Settings for the pod of the restore Job, in addition to the cluster's spec.pod and spec.job.
                           type: object
-                          x-kubernetes-validations: *jobRules
+                          # begin job (restore): generated from tools/generate/job-schema.yaml
+                          x-kubernetes-validations:
+                            - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
+                              fieldPath: .volumeMounts
+                              message: add each volume that volumeMounts names to volumes
+                            - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
+                              fieldPath: .initContainers
+                              message: add each volume that initContainers mount to volumes
                           properties:
                             labels:
                               description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                               type: object
                               maxProperties: 32
-                              additionalProperties: {type: string, maxLength: 63}
+                              additionalProperties:
+                                type: string
+                                maxLength: 63
                               x-kubernetes-validations:
                                 - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                                   message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                             annotations:
                               type: object
                               maxProperties: 32
-                              additionalProperties: {type: string, maxLength: 4096}
+                              additionalProperties:
+                                type: string
+                                maxLength: 4096
                               x-kubernetes-validations:
                                 - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                                   message: "choose annotations outside quoin.dev/: the operator sets those"
                             resources:
                               type: object
                               properties:
-                                limits: *quantities
-                                requests: *quantities
+                                limits:
+                                  type: object
+                                  maxProperties: 16
+                                  additionalProperties:
+                                    anyOf:
+                                      - type: integer
+                                      - type: string
+                                    x-kubernetes-int-or-string: true
+                                    pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                                requests:
+                                  type: object
+                                  maxProperties: 16
+                                  additionalProperties:
+                                    anyOf:
+                                      - type: integer
+                                      - type: string
+                                    x-kubernetes-int-or-string: true
+                                    pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
                             tolerations:
                               type: array
                               maxItems: 32
                               items:
                                 type: object
                                 properties:
-                                  key: {type: string, maxLength: 316}
-                                  operator: {type: string, enum: [Exists, Equal]}
-                                  value: {type: string, maxLength: 63}
-                                  effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                                  tolerationSeconds: {type: integer, format: int64}
+                                  key:
+                                    type: string
+                                    maxLength: 316
+                                  operator:
+                                    type: string
+                                    enum:
+                                      - Exists
+                                      - Equal
+                                  value:
+                                    type: string
+                                    maxLength: 63
+                                  effect:
+                                    type: string
+                                    enum:
+                                      - NoSchedule
+                                      - PreferNoSchedule
+                                      - NoExecute
+                                  tolerationSeconds:
+                                    type: integer
+                                    format: int64
                             nodeSelector:
                               type: object
                               maxProperties: 32
-                              additionalProperties: {type: string, maxLength: 63}
-                            imagePullSecrets: {type: array, maxItems: 8, items: *ref}
-                            securityContext: *securityContext
-                            containerSecurityContext: *containerSecurityContext
-                            serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                            automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                            schedulerName: {type: string, maxLength: 253}
-                            runtimeClassName: {type: string, maxLength: 253}
-                            priorityClassName: {type: string, maxLength: 253}
-                            terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
-                            initContainers: *initContainers
-                            volumes: *volumes
-                            volumeMounts: *volumeMounts
-                            env: *env
-                            envFrom: *envFrom
-                            scratchSize: {type: string, maxLength: 32}
+                              additionalProperties:
+                                type: string
+                                maxLength: 63
+                            imagePullSecrets:
+                              type: array
+                              maxItems: 8
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                            securityContext:
+                              description: The pod's security context. Each field replaces its default.
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                runAsUser:
+                                  type: integer
+                                  format: int64
+                                  minimum: 0
+                                runAsNonRoot:
+                                  type: boolean
+                              x-kubernetes-validations:
+                                - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
+                                  message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
+                            containerSecurityContext:
+                              description: The security context of Quoin's container. Each field replaces its default.
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                runAsUser:
+                                  type: integer
+                                  format: int64
+                                  minimum: 0
+                                runAsNonRoot:
+                                  type: boolean
+                              x-kubernetes-validations:
+                                - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
+                                  message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
+                            serviceAccountName:
+                              type: string
+                              maxLength: 253
+                              description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                            automountServiceAccountToken:
+                              type: boolean
+                              description: The default is false. Quoin needs no API token.
+                            schedulerName:
+                              type: string
+                              maxLength: 253
+                            runtimeClassName:
+                              type: string
+                              maxLength: 253
+                            priorityClassName:
+                              type: string
+                              maxLength: 253
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                              minimum: 1
+                              maximum: 3600
+                              description: The default is 30.
+                            initContainers:
+                              description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
+                              type: array
+                              maxItems: 8
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                  - image
+                                x-kubernetes-preserve-unknown-fields: true
+                                properties:
+                                  name:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^[a-z0-9][-a-z0-9]*$
+                                  image:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                  volumeMounts:
+                                    type: array
+                                    maxItems: 32
+                                    items:
+                                      type: object
+                                      required:
+                                        - name
+                                        - mountPath
+                                      x-kubernetes-preserve-unknown-fields: true
+                                      properties:
+                                        name:
+                                          type: string
+                                          maxLength: 63
+                                        mountPath:
+                                          type: string
+                                x-kubernetes-validations:
+                                  - rule: self.name != 'quoin'
+                                    message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
+                            volumes:
+                              description: Additional volumes, as in a pod.
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                x-kubernetes-preserve-unknown-fields: true
+                                properties:
+                                  name:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^[a-z0-9][-a-z0-9]*$
+                                x-kubernetes-validations:
+                                  - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
+                                    message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
+                            volumeMounts:
+                              description: Additional mounts of Quoin's container.
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - mountPath
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                  - mountPath
+                                x-kubernetes-preserve-unknown-fields: true
+                                properties:
+                                  name:
+                                    type: string
+                                    maxLength: 63
+                                  mountPath:
+                                    type: string
+                                    maxLength: 256
+                                    pattern: ^(/\.?[^/.][^/]*)+/?$
+                                x-kubernetes-validations:
+                                  - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
+                                    message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
+                                  - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
+                                    message: "mount one of your own volumes: Quoin's container already has the operator's"
+                            env:
+                              description: Variables of Quoin's container.
+                              type: array
+                              maxItems: 64
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    maxLength: 128
+                                    pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                                  value:
+                                    type: string
+                                    maxLength: 4096
+                                  valueFrom:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                    description: As in a container, for example secretKeyRef.
+                                x-kubernetes-validations:
+                                  - rule: has(self.value) != has(self.valueFrom)
+                                    message: set exactly one of value and valueFrom
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              x-kubernetes-validations:
+                                - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
+                                  message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
+                            envFrom:
+                              description: Secrets and ConfigMaps whose keys become variables of Quoin's container. No key may start with ETCD_.
+                              type: array
+                              maxItems: 16
+                              items:
+                                type: object
+                                properties:
+                                  prefix:
+                                    type: string
+                                    maxLength: 128
+                                  secretRef:
+                                    type: object
+                                    required:
+                                      - name
+                                    properties:
+                                      name:
+                                        type: string
+                                        maxLength: 253
+                                      optional:
+                                        type: boolean
+                                  configMapRef:
+                                    type: object
+                                    required:
+                                      - name
+                                    properties:
+                                      name:
+                                        type: string
+                                        maxLength: 253
+                                      optional:
+                                        type: boolean
+                                x-kubernetes-validations:
+                                  - rule: has(self.secretRef) != has(self.configMapRef)
+                                    message: set exactly one of secretRef and configMapRef
+                                  - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
+                                    message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
+                            scratchSize:
+                              type: string
+                              maxLength: 32
+                          # end job
                 deletionProtection:
                   description: >-
                     While true, the API server refuses to delete the cluster or its namespace. This needs the admission policies
@@ -3850,8 +4563,7 @@ spec:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/restore-crd.test.ts compares its fields with src/operator/types/restore-request.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -4216,70 +4928,113 @@ spec:
                 skipHashCheck:
                   description: Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data directory.
                   type: boolean
-                job: &job
+                job:
                   description: Settings for the pod of the restore Job, in addition to the cluster's spec.pod and spec.job.
                   type: object
+                  # begin job (restore): generated from tools/generate/job-schema.yaml
                   x-kubernetes-validations:
-                    - rule: >-
-                        !has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))
+                    - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
                       fieldPath: .volumeMounts
-                      message: "add each volume that volumeMounts names to volumes"
-                    - rule: >-
-                        !has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m,
-                        (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))
+                      message: add each volume that volumeMounts names to volumes
+                    - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
                       fieldPath: .initContainers
-                      message: "add each volume that initContainers mount to volumes"
+                      message: add each volume that initContainers mount to volumes
                   properties:
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                           message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                     annotations:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 4096}
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                           message: "choose annotations outside quoin.dev/: the operator sets those"
                     resources:
                       type: object
                       properties:
-                        limits: &jobQuantities
+                        limits:
                           type: object
                           maxProperties: 16
                           additionalProperties:
-                            anyOf: [{type: integer}, {type: string}]
+                            anyOf:
+                              - type: integer
+                              - type: string
                             x-kubernetes-int-or-string: true
-                            pattern: '^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$'
-                        requests: *jobQuantities
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
                     tolerations:
                       type: array
                       maxItems: 32
                       items:
                         type: object
                         properties:
-                          key: {type: string, maxLength: 316}
-                          operator: {type: string, enum: [Exists, Equal]}
-                          value: {type: string, maxLength: 63}
-                          effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                          tolerationSeconds: {type: integer, format: int64}
+                          key:
+                            type: string
+                            maxLength: 316
+                          operator:
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            type: string
+                            maxLength: 63
+                          effect:
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            type: integer
+                            format: int64
                     nodeSelector:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
-                    imagePullSecrets: {type: array, maxItems: 8, items: *ref}
-                    # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    imagePullSecrets:
+                      type: array
+                      maxItems: 8
+                      items:
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
@@ -4288,34 +5043,74 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
                     initContainers:
                       description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
-                          image: {type: string, minLength: 1, maxLength: 512}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 512
                           volumeMounts:
                             type: array
                             maxItems: 32
-                            items: {type: object, required: [name, mountPath], x-kubernetes-preserve-unknown-fields: true, properties: {name: {type: string, maxLength: 63}, mountPath: {type: string}}}
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - mountPath
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 63
+                                mountPath:
+                                  type: string
                         x-kubernetes-validations:
                           - rule: self.name != 'quoin'
                             message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
@@ -4324,13 +5119,18 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
                         x-kubernetes-validations:
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
@@ -4339,14 +5139,22 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [mountPath]
+                      x-kubernetes-list-map-keys:
+                        - mountPath
                       items:
                         type: object
-                        required: [name, mountPath]
+                        required:
+                          - name
+                          - mountPath
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63}
-                          mountPath: {type: string, maxLength: 256, pattern: '^(/\.?[^/.][^/]*)+/?$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
                         x-kubernetes-validations:
                           - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
                             message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
@@ -4358,16 +5166,26 @@ spec:
                       maxItems: 64
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_]*$'}
-                          value: {type: string, maxLength: 4096}
-                          valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "As in a container, for example secretKeyRef."}
+                          name:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          value:
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: As in a container, for example secretKeyRef.
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.valueFrom)
-                            message: "set exactly one of value and valueFrom"
+                            message: set exactly one of value and valueFrom
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       x-kubernetes-validations:
                         - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
                           message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
@@ -4378,15 +5196,38 @@ spec:
                       items:
                         type: object
                         properties:
-                          prefix: {type: string, maxLength: 128}
-                          secretRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
-                          configMapRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
                         x-kubernetes-validations:
                           - rule: has(self.secretRef) != has(self.configMapRef)
-                            message: "set exactly one of secretRef and configMapRef"
+                            message: set exactly one of secretRef and configMapRef
                           - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
                             message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
-                    scratchSize: {type: string, maxLength: 32}
+                    scratchSize:
+                      type: string
+                      maxLength: 32
+                  # end job
                 safetyBackup:
                   description: For mode InPlace, a backup of the current data. It is taken before the restore if the cluster has a quorum.
                   type: object
@@ -4665,8 +5506,7 @@ spec:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/auth-crd.test.ts compares its fields with src/operator/types/auth.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -4780,8 +5620,7 @@ spec:
 
 ---
 # Source: quoin/templates/crds.yaml
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/auth-crd.test.ts compares its fields with src/operator/types/auth.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { Hopeless } from "../../rigs/until.ts";
-import type { ImportStatus } from "../../src/operator/types/import.ts";
+import type { ImportStatus } from "../../src/operator/types/index.ts";
 import { type EtcdCluster, resources } from "../../src/operator/types/index.ts";
 import { api, condition, execute, kubectlQuoin, TestCluster } from "../rig/index.ts";
 import { untilLasting } from "../rig/until-lasting.ts";

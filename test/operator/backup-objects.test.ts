@@ -1,17 +1,14 @@
-// Tests the Jobs and CronJobs of backups, and compares their CRDs with the types.
+// Tests the Jobs and CronJobs of backups.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { parse, stringify } from "yaml";
+import { stringify } from "yaml";
 import { buildCronJob, buildImmediate } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import type { EtcdBackupScheduleSpec } from "../../src/operator/types/index.ts";
 import { backup, cluster, job, nowMs, schedule, success } from "./backup-records.ts";
-
-const read = (path: string): string =>
-  readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 
 const full: Partial<EtcdBackupScheduleSpec> = {
   destination: {
@@ -62,42 +59,6 @@ test("builders make the objects of testdata/backup-objects.yaml", () => {
   const path = new URL("testdata/backup-objects.yaml", import.meta.url).pathname;
   if (process.env["REWRITE"]) writeFileSync(path, actual);
   assert.equal(actual, readFileSync(path, "utf8"));
-});
-
-test("the CRDs of backups have the fields of types/backup.ts", () => {
-  const types = read("src/operator/types/backup.ts") + read("src/operator/types/pod.ts");
-  const fieldsOf = (name: string): string[] => {
-    const [, parent, body = ""] =
-      new RegExp(`interface ${name}(?: extends (\\w+))? \\{([\\s\\S]*?)\\n\\}`).exec(types) ?? [];
-    const own = [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map((m) => m[1] ?? "");
-    return [...own, ...(parent === undefined ? [] : fieldsOf(parent))];
-  };
-  const schemas = (plural: string) =>
-    parse(read(`crds/quoin.dev_${plural}.yaml`)).spec.versions[0].schema.openAPIV3Schema.properties;
-  const one = schemas("etcdbackups");
-  const many = schemas("etcdbackupschedules");
-  for (const [name, schema] of [
-    ["EtcdBackupSpec", one.spec],
-    ["EtcdBackupStatus", one.status],
-    ["EtcdBackupScheduleSpec", many.spec],
-    ["EtcdBackupScheduleStatus", many.status],
-    ["BackupArtifact", one.status.properties.artifact],
-    ["BackupArtifact", many.status.properties.lastArtifact],
-    ["BackupRetention", many.spec.properties.retention],
-    ["BackupLock", one.spec.properties.lock],
-    ["BackupReverify", many.spec.properties.reverify],
-    ["BackupCopy", many.spec.properties.copy],
-    ["ContinuousBackup", many.spec.properties.continuous],
-    ["ReverifyStatus", many.status.properties.reverify],
-    ["CopyStatus", many.status.properties.copy],
-    ["JobSettings", one.spec.properties.job],
-    ["JobSettings", many.spec.properties.job],
-  ] as const) {
-    assert.deepEqual(fieldsOf(name).sort(), Object.keys(schema.properties).sort(), name);
-  }
-  assert.deepEqual(one.spec.properties.destination, many.spec.properties.destination);
-  assert.deepEqual(one.spec.properties.encryption, many.spec.properties.encryption);
-  assert.deepEqual(one.spec.properties.lock, many.spec.properties.lock);
 });
 
 test("a Job's deadline follows the quota, and a drill requests the disk that the data needs", () => {

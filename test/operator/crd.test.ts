@@ -1,4 +1,4 @@
-// Compares the EtcdCluster definition with the types and the list of denied flags.
+// Checks the definitions in crds/, and their copies in install.yaml.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -35,33 +35,21 @@ test("the CRD refuses exactly the flags the operator refuses", () => {
   assert.deepEqual(refused.sort(), [...deniedFlags].sort());
 });
 
-test("the CRD has the fields of types/cluster.ts", () => {
-  const types = ["cluster", "auth", "tls"]
-    .map((f) => read(`src/operator/types/${f}.ts`))
-    .join("\n");
-  const { spec, status } = parse(crdText).spec.versions[0].schema.openAPIV3Schema.properties;
-  for (const [name, schema] of Object.entries({
-    EtcdClusterSpec: spec,
-    EtcdClusterStatus: status,
-    EtcdOptions: spec.properties.etcdOptions,
-    ImageSpec: spec.properties.image,
-    StorageSpec: spec.properties.storage,
-    RepairOptions: spec.properties.repair,
-    AuthSpec: spec.properties.auth,
-    AuthStatus: status.properties.auth,
-    TlsSpec: spec.properties.tls,
-    ClientTls: spec.properties.tls.properties.client,
-    PeerTls: spec.properties.tls.properties.peer,
-    IssuerRef: spec.properties.tls.properties.peer.properties.issuerRef,
-    LatchedTls: status.properties.tls,
-    TlsPorts: status.properties.tlsPorts,
-    PlainClients: status.properties.plainClients,
-    Replacing: status.properties.replacing,
-    MemberStatus: status.properties.members.items,
-  })) {
-    const body = new RegExp(`interface ${name} \\{([\\s\\S]*?)\\n\\}`).exec(types)?.[1] ?? "";
-    const fields = [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map((m) => m[1]);
-    assert.deepEqual(fields.sort(), Object.keys(schema.properties).sort(), name);
+test("a backup and a schedule have the same destination, encryption and lock", () => {
+  const [one, many] = ["etcdbackups", "etcdbackupschedules"].map(
+    (it) =>
+      parse(read(`crds/quoin.dev_${it}.yaml`)).spec.versions[0].schema.openAPIV3Schema.properties
+        .spec,
+  );
+  for (const name of ["destination", "encryption", "lock"]) {
+    assert.deepEqual(one.properties[name], many.properties[name], name);
+  }
+});
+
+test("every definition fits twice into the 256 KiB annotation of a client-side kubectl apply", () => {
+  for (const file of crdFiles) {
+    const bytes = Buffer.byteLength(JSON.stringify(parse(read(`crds/${file}`))));
+    assert.ok(bytes < 128 * 1024, `${file} has ${bytes} bytes`);
   }
 });
 

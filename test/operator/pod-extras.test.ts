@@ -1,9 +1,7 @@
 // Tests which of the user's pod settings reach members and each kind of Job.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { parse } from "yaml";
 import { buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import {
   buildInspectJob,
@@ -207,35 +205,4 @@ test("a pod is stuck when another container keeps it from starting or becoming r
   const api = { list: async () => ({ resourceVersion: "1", items }) };
   const told = await withMountWarnings([podWith(starting, starting)], nowMs, { api });
   assert.deepEqual(told.map(stuck), ["FailedMount: no such Secret"]);
-});
-
-const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
-const definition = (plural: string) => parse(read(`crds/quoin.dev_${plural}.yaml`));
-const specOf = (plural: string) =>
-  definition(plural).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties;
-
-function fieldsOf(file: string, name: string): string[] {
-  const pattern = new RegExp(`interface ${name} .*\\{([\\s\\S]*?)\\n\\}`);
-  const body = pattern.exec(read(`src/operator/types/${file}.ts`))?.[1] ?? "";
-  return [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map((m) => m[1] ?? "");
-}
-
-test("spec.pod has the fields of its type, and every job defines the shared fields alike", () => {
-  const shared = fieldsOf("pod", "PodExtras");
-  const { pod, job, bootstrap } = specOf("etcdclusters");
-  const keys = (schema: { properties: object }) => Object.keys(schema.properties).sort();
-  assert.deepEqual(keys(pod), [...shared, ...fieldsOf("cluster", "PodOptions")].sort());
-  assert.deepEqual(keys(job), [...shared, "labels", "annotations", "resources"].sort());
-  const others = ["etcdbackups", "etcdbackupschedules", "etcdrestores"].map((it) => specOf(it).job);
-  for (const copy of [bootstrap.properties.restore.properties.job, ...others]) {
-    assert.deepEqual(copy["x-kubernetes-validations"], job["x-kubernetes-validations"]);
-    for (const name of shared) assert.deepEqual(copy.properties[name], job.properties[name], name);
-  }
-});
-
-test("every definition fits twice into the 256 KiB annotation of a client-side kubectl apply", () => {
-  for (const file of readdirSync(new URL("../../crds", import.meta.url))) {
-    const bytes = Buffer.byteLength(JSON.stringify(parse(read(`crds/${file}`))));
-    assert.ok(bytes < 128 * 1024, `${file} has ${bytes} bytes`);
-  }
 });

@@ -132,7 +132,7 @@ test("spec.clientSecretTemplate marks only the applications' Secret, and leaves 
 });
 
 test("extraKeys repeat the Secret's keys through a renewal, and leave with their source or the field", () => {
-  const extraKeys = { "etcd-client.key": "tls.key", "etcd-client-ca.crt": "ca.crt" };
+  const extraKeys = { "etcd-client.key": "tls.key", "etcd-client-ca.crt": "ca.crt" } as const;
   world.edit({ tls: withApps });
   give("apps");
   run(world);

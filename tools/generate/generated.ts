@@ -5,6 +5,8 @@ import { operatorDashboard } from "./dashboards/operator.ts";
 import { flagsPage } from "./flags-page.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { definitionTexts, readDefinitions } from "./read-crds.ts";
+import { resourceTypes } from "./resource-types.ts";
+import { readTypeHints } from "./type-hints.ts";
 import { valuesSchema } from "./values-schema.ts";
 import { versionedFiles } from "./versioned.ts";
 
@@ -21,6 +23,7 @@ export function generatedFiles(): Record<string, string> {
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
     "charts/quoin/dashboards/quoin-operator.json": dashboardJson(operatorDashboard),
+    ...resourceTypes(definitions, readTypeHints()),
     ...definitionFiles(),
     ...versionedFiles(),
   };

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { withJobSchema } from "./job-schema.ts";
 import { withStorageSchema } from "./storage-schema.ts";
 
 export const root = join(import.meta.dirname, "..", "..");
@@ -46,11 +47,14 @@ export interface Definition {
   readonly schema: Schema;
 }
 
-/** Each file of crds/ by its name, with the current storage schema in it. */
+/** Each file of crds/ by its name, with the current schemas of storages and Jobs in it. */
 export const definitionTexts = (): [file: string, text: string][] =>
   readdirSync(join(root, "crds"))
     .sort()
-    .map((file) => [file, withStorageSchema(readFileSync(join(root, "crds", file), "utf8"))]);
+    .map((file) => {
+      const text = readFileSync(join(root, "crds", file), "utf8");
+      return [file, withJobSchema(withStorageSchema(text))];
+    });
 
 /** EtcdCluster comes first. The others are sorted by name. */
 export function readDefinitions(): Definition[] {

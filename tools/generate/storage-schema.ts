@@ -1,14 +1,11 @@
 // Writes the schema of storage-schema.yaml between the markers of a definition.
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { parse, stringify } from "yaml";
+import assert from "node:assert/strict";
+import { readSharedSchema, withMarkedSchema } from "./marked-schema.ts";
 
 type ByKind = Readonly<Record<string, { readonly properties: object }>>;
 
-export const storageSchema: { readonly kinds: ByKind; readonly inRestores: ByKind } = parse(
-  readFileSync(join(import.meta.dirname, "storage-schema.yaml"), "utf8"),
-);
+export const storageSchema = readSharedSchema<Record<"kinds" | "inRestores", ByKind>>("storage");
 
 const names = Object.keys(storageSchema.kinds);
 const list = (words: string[], type: "conjunction" | "disjunction"): string =>
@@ -34,16 +31,12 @@ const mergeable = {
   rule: `${count} == 1 || (${count} == 2 && (oldSelf.?key.hasValue() || oldSelf.?cluster.hasValue()))`,
   optionalOldSelf: true,
 };
-const marked = /^( +)# begin storage \((backup|restore|bootstrap)\).*?# end storage$/gms;
 
 /** The generated text ends inside `properties`, so a definition can add its own after the marker. */
-export function withStorageSchema(definition: string): string {
-  return definition.replace(marked, (_, indent: string, use: keyof typeof uses | "bootstrap") => {
+export const withStorageSchema = (definition: string): string =>
+  withMarkedSchema(definition, "storage", (use) => {
+    assert.ok(use === "backup" || use === "restore" || use === "bootstrap", `unknown use "${use}"`);
     const { message, properties } = uses[use === "bootstrap" ? "restore" : use];
     const check = use === "bootstrap" ? mergeable : { rule: `${count} == 1` };
-    const schema = { "x-kubernetes-validations": [{ ...check, message }], properties };
-    const text = stringify(schema, { aliasDuplicateObjects: false, lineWidth: 0 });
-    const begin = `# begin storage (${use}): generated from tools/generate/storage-schema.yaml`;
-    return `${begin}\n${text}# end storage`.replace(/^/gm, indent);
+    return { "x-kubernetes-validations": [{ ...check, message }], properties };
   });
-}

@@ -1,5 +1,4 @@
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/restore-crd.test.ts compares its fields with src/operator/types/restore-request.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -364,70 +363,113 @@ spec:
                 skipHashCheck:
                   description: Accepts a file that does not end with a SHA-256 hash, such as a db file copied from an etcd data directory.
                   type: boolean
-                job: &job
+                job:
                   description: Settings for the pod of the restore Job, in addition to the cluster's spec.pod and spec.job.
                   type: object
+                  # begin job (restore): generated from tools/generate/job-schema.yaml
                   x-kubernetes-validations:
-                    - rule: >-
-                        !has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))
+                    - rule: "!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name == m.name))"
                       fieldPath: .volumeMounts
-                      message: "add each volume that volumeMounts names to volumes"
-                    - rule: >-
-                        !has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m,
-                        (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))
+                      message: add each volume that volumeMounts names to volumes
+                    - rule: "!has(self.initContainers) || self.initContainers.all(c, !has(c.volumeMounts) || c.volumeMounts.all(m, (has(self.volumes) && self.volumes.exists(v, v.name == m.name))))"
                       fieldPath: .initContainers
-                      message: "add each volume that initContainers mount to volumes"
+                      message: add each volume that initContainers mount to volumes
                   properties:
                     labels:
                       description: Labels for the pods of the Jobs, for example to turn off sidecar injection.
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/') || k.startsWith('app.kubernetes.io/') || k.startsWith('batch.kubernetes.io/'))"
                           message: "choose labels outside quoin.dev/, app.kubernetes.io/ and batch.kubernetes.io/: the operator and Kubernetes set those"
                     annotations:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 4096}
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                       x-kubernetes-validations:
                         - rule: "!self.exists(k, k.startsWith('quoin.dev/'))"
                           message: "choose annotations outside quoin.dev/: the operator sets those"
                     resources:
                       type: object
                       properties:
-                        limits: &jobQuantities
+                        limits:
                           type: object
                           maxProperties: 16
                           additionalProperties:
-                            anyOf: [{type: integer}, {type: string}]
+                            anyOf:
+                              - type: integer
+                              - type: string
                             x-kubernetes-int-or-string: true
-                            pattern: '^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$'
-                        requests: *jobQuantities
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            x-kubernetes-int-or-string: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(m|[EPTGMk]|[EPTGMK]i)?$
                     tolerations:
                       type: array
                       maxItems: 32
                       items:
                         type: object
                         properties:
-                          key: {type: string, maxLength: 316}
-                          operator: {type: string, enum: [Exists, Equal]}
-                          value: {type: string, maxLength: 63}
-                          effect: {type: string, enum: [NoSchedule, PreferNoSchedule, NoExecute]}
-                          tolerationSeconds: {type: integer, format: int64}
+                          key:
+                            type: string
+                            maxLength: 316
+                          operator:
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            type: string
+                            maxLength: 63
+                          effect:
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            type: integer
+                            format: int64
                     nodeSelector:
                       type: object
                       maxProperties: 32
-                      additionalProperties: {type: string, maxLength: 63}
-                    imagePullSecrets: {type: array, maxItems: 8, items: *ref}
-                    # Every job has the fields from here to envFrom. test/operator/pod-extras.test.ts compares the copies.
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    imagePullSecrets:
+                      type: array
+                      maxItems: 8
+                      items:
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
                     securityContext:
                       description: The pod's security context. Each field replaces its default.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
@@ -436,34 +478,74 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        runAsUser: {type: integer, format: int64, minimum: 0}
-                        runAsNonRoot: {type: boolean}
+                        runAsUser:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || (has(self.runAsNonRoot) && !self.runAsNonRoot)"
                           message: "choose a runAsUser other than 0, or also set runAsNonRoot to false: the pod would not start"
-                    serviceAccountName: {type: string, maxLength: 253, description: "The pod's ServiceAccount, for example one with an IAM role. It must exist."}
-                    automountServiceAccountToken: {type: boolean, description: "The default is false. Quoin needs no API token."}
-                    schedulerName: {type: string, maxLength: 253}
-                    runtimeClassName: {type: string, maxLength: 253}
-                    priorityClassName: {type: string, maxLength: 253}
-                    terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, description: "The default is 30."}
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      description: The pod's ServiceAccount, for example one with an IAM role. It must exist.
+                    automountServiceAccountToken:
+                      type: boolean
+                      description: The default is false. Quoin needs no API token.
+                    schedulerName:
+                      type: string
+                      maxLength: 253
+                    runtimeClassName:
+                      type: string
+                      maxLength: 253
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                    terminationGracePeriodSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 3600
+                      description: The default is 30.
                     initContainers:
                       description: Containers that run first. One with restartPolicy Always keeps running beside Quoin's.
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
-                          image: {type: string, minLength: 1, maxLength: 512}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 512
                           volumeMounts:
                             type: array
                             maxItems: 32
-                            items: {type: object, required: [name, mountPath], x-kubernetes-preserve-unknown-fields: true, properties: {name: {type: string, maxLength: 63}, mountPath: {type: string}}}
+                            items:
+                              type: object
+                              required:
+                                - name
+                                - mountPath
+                              x-kubernetes-preserve-unknown-fields: true
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 63
+                                mountPath:
+                                  type: string
                         x-kubernetes-validations:
                           - rule: self.name != 'quoin'
                             message: "choose a container name other than quoin: the operator's container has it. To change that container, use env, volumeMounts and containerSecurityContext"
@@ -472,13 +554,18 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63, pattern: '^[a-z0-9][-a-z0-9]*$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9][-a-z0-9]*$
                         x-kubernetes-validations:
                           - rule: "!(self.name in ['data', 'scratch', 'backup', 'backup-ca']) && !self.name.startsWith('tls-')"
                             message: "choose a volume name other than data, scratch, backup, backup-ca and tls-*: the operator's volumes have those names"
@@ -487,14 +574,22 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [mountPath]
+                      x-kubernetes-list-map-keys:
+                        - mountPath
                       items:
                         type: object
-                        required: [name, mountPath]
+                        required:
+                          - name
+                          - mountPath
                         x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          name: {type: string, maxLength: 63}
-                          mountPath: {type: string, maxLength: 256, pattern: '^(/\.?[^/.][^/]*)+/?$'}
+                          name:
+                            type: string
+                            maxLength: 63
+                          mountPath:
+                            type: string
+                            maxLength: 256
+                            pattern: ^(/\.?[^/.][^/]*)+/?$
                         x-kubernetes-validations:
                           - rule: "!self.mountPath.matches('^/(var/lib/quoin|etc/quoin|quoin|backup|scratch)(/|$)')"
                             message: "choose a mountPath outside /var/lib/quoin, /etc/quoin, /quoin, /backup and /scratch: Quoin's own files are there"
@@ -506,16 +601,26 @@ spec:
                       maxItems: 64
                       items:
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         properties:
-                          name: {type: string, maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_]*$'}
-                          value: {type: string, maxLength: 4096}
-                          valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "As in a container, for example secretKeyRef."}
+                          name:
+                            type: string
+                            maxLength: 128
+                            pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          value:
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: As in a container, for example secretKeyRef.
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.valueFrom)
-                            message: "set exactly one of value and valueFrom"
+                            message: set exactly one of value and valueFrom
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       x-kubernetes-validations:
                         - rule: "!self.exists(e, e.name.startsWith('ETCD_') || e.name in ['BACKUP_NAME', 'BACKUP_USER', 'BACKUP_PASSWORD'])"
                           message: "remove ETCD_*, BACKUP_NAME, BACKUP_USER and BACKUP_PASSWORD from env: the operator configures its Jobs with those"
@@ -526,15 +631,38 @@ spec:
                       items:
                         type: object
                         properties:
-                          prefix: {type: string, maxLength: 128}
-                          secretRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
-                          configMapRef: {type: object, required: [name], properties: {name: {type: string, maxLength: 253}, optional: {type: boolean}}}
+                          prefix:
+                            type: string
+                            maxLength: 128
+                          secretRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                          configMapRef:
+                            type: object
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                maxLength: 253
+                              optional:
+                                type: boolean
                         x-kubernetes-validations:
                           - rule: has(self.secretRef) != has(self.configMapRef)
-                            message: "set exactly one of secretRef and configMapRef"
+                            message: set exactly one of secretRef and configMapRef
                           - rule: "!has(self.prefix) || !self.prefix.startsWith('ETCD_')"
                             message: "choose a prefix that does not start with ETCD_: server options belong in spec.etcdOptions or extraArgs"
-                    scratchSize: {type: string, maxLength: 32}
+                    scratchSize:
+                      type: string
+                      maxLength: 32
+                  # end job
                 safetyBackup:
                   description: For mode InPlace, a backup of the current data. It is taken before the restore if the cluster has a quorum.
                   type: object

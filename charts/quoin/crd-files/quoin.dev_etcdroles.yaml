@@ -1,5 +1,4 @@
-# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies.
-# test/operator/auth-crd.test.ts compares its fields with src/operator/types/auth.ts.
+# Edit this definition only in crds/, then run `bash manifests/build.sh` to update its copies and its types.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

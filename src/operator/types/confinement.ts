@@ -3,7 +3,7 @@
  * limits those authors, and not the namespaces that the operator watches. See
  * src/operator/DESIGN.md#untrusted-namespaces.
  */
-import type { IssuerRef } from "./tls.ts";
+import type { IssuerRef } from "./generated/spec.ts";
 
 /** Where this is undefined, everything is allowed. */
 export interface Confinement {

@@ -3,61 +3,11 @@
  * side serves, it claims the next epoch, a number like a Raft term, in their shared backup storage.
  * Stored fields call an epoch a turn. See src/operator/cluster/plan/switchover/DESIGN.md#pairs.
  */
+
 import type { KubeObject } from "../runtime/objects.ts";
-import type { ObjectRef } from "./backup.ts";
-import type { ClusterHandover } from "./handover.ts";
+import type { PairSpec } from "./generated/spec.ts";
+import type { ClusterHandover } from "./generated/status.ts";
 import { editRemedy, type Remedy } from "./remedy.ts";
-
-export interface PairSpec {
-  /** `<namespace>/<name>` of both clusters. Only the first may begin without stored data. */
-  readonly sides: readonly string[];
-  /** The side that should serve. */
-  readonly primary: string;
-  /** Default: the cluster's only schedule with `continuous`. */
-  readonly scheduleRef?: ObjectRef;
-  /** The user's permission for one action that can lose writes. `consentFor` builds the value. */
-  readonly consent?: string;
-  /** A side that has handed over keeps its members, and does not become the standby. */
-  readonly keepClosed?: boolean;
-}
-
-export interface PairStatus {
-  /**
-   * Where the present members get their first data, as decided from the storage. New: from
-   * spec.bootstrap.
-   */
-  readonly start?: "New" | "Restore" | "Standby";
-  /**
-   * This side has given up the writes that only it had, and will follow the other side. The
-   * operator records that here because the storage may not show it yet.
-   */
-  readonly yields?: boolean;
-  /**
-   * Whether the operator obeys bootstrap.restore.standby.promote. It sets this once it has seen the
-   * standby without that field. Until then the field may be left over from an earlier promotion.
-   */
-  readonly heedsPromote?: boolean;
-  /** The highest epoch in the storage when a lookup Job decided `start`. */
-  readonly lastTurn?: number;
-  /** The `epochScope` of `lastTurn`. */
-  readonly scope?: string;
-}
-
-/**
- * This side's last claim of an epoch. Without `number`, the claim has not been made yet, or its
- * result has not been read.
- */
-export interface ClusterEpoch {
-  /** The claim's ID. */
-  readonly claim: string;
-  readonly number?: number;
-  /** The `epochScope` of `number`. */
-  readonly scope?: string;
-  /** When the operator last saw the claim succeed (RFC 3339). */
-  readonly confirmedAt?: string;
-  /** When the members began to serve by the user's consent, without a claim (RFC 3339). */
-  readonly forcedAt?: string;
-}
 
 /**
  * What a consent can allow.

@@ -1,19 +1,7 @@
 /** How far a backup, a restore or a joining member is. */
-import { binarySize } from "../../lib/text/sizes.ts";
 
-export interface WorkProgress {
-  /** Such as `upload`, `verify`, `download` or `install`. */
-  readonly step: string;
-  /** The member that copies the data. */
-  readonly member?: string;
-  readonly doneBytes?: number;
-  readonly totalBytes?: number;
-  /** A replay of the log counts these instead of bytes. */
-  readonly doneEntries?: number;
-  readonly totalEntries?: number;
-  /** An estimate for this step, from its rate so far. */
-  readonly remainingSeconds?: number;
-}
+import { binarySize } from "../../lib/text/sizes.ts";
+import type { WorkProgress } from "./generated/status.ts";
 
 /**
  * The operator reports work that has not advanced for this long. Callers scale the time with the

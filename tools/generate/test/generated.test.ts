@@ -21,18 +21,6 @@ test("the definitions have a schema for exactly the kinds of storage that the co
   assert.deepEqual(Object.keys(storageSchema.kinds), fields);
 });
 
-test("the schema of each kind of storage has the fields of its type", () => {
-  const { kinds, inRestores } = storageSchema;
-  for (const [folder, { field }] of Object.entries(storageKinds)) {
-    const text = readFileSync(join(root, "src/backup/storage", folder, "options.ts"), "utf8");
-    const body = /interface \w+Fields \{.*?\n\}/s.exec(text)?.[0] ?? "";
-    const fields = body.match(/(?<=^ {2}readonly )\w+/gm)?.sort();
-    for (const schema of [kinds[field], inRestores[field] ?? kinds[field]]) {
-      assert.deepEqual(Object.keys(schema?.properties ?? {}).sort(), fields, field);
-    }
-  }
-});
-
 test("the chart and the API reference hold no file of a resource that crds/ lacks", () => {
   const held = [chartFolder, "docs/api"].flatMap((folder) =>
     readdirSync(join(root, folder)).map((file) => `${folder}/${file}`),
