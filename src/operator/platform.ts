@@ -6,7 +6,7 @@ import type { PlatformLatches } from "./cluster/plan/index.ts";
 import { findClusterDomain } from "./cluster-domain.ts";
 import type { OperatorOptions } from "./options.ts";
 import { type KubeApi, KubeError } from "./runtime/index.ts";
-import type { EtcdCluster, PodIds } from "./types/index.ts";
+import { type EtcdCluster, lifeOf, type PodIds } from "./types/index.ts";
 
 /** OpenShift applies no security constraints in these, so it assigns no ids there. */
 const unconstrainedNamespaces = [
@@ -36,7 +36,7 @@ export class Platform {
    * keeps its original settings.
    */
   async latchesFor(cluster: EtcdCluster, signal: AbortSignal): Promise<PlatformLatches> {
-    if (cluster.status?.clusterID !== undefined) return {};
+    if (lifeOf(cluster).kind === "Formed") return {};
     const podIds = await this.podIds(cluster.metadata.namespace, signal);
     return {
       ipFamilyPolicy: "PreferDualStack",

@@ -61,6 +61,7 @@ import {
   isHibernatedOrWaking,
   type Job,
   type KubeObject,
+  lifeOf,
   nameInCluster,
   type Pod,
   resources,
@@ -271,9 +272,10 @@ async function voterAddresses(
   const own = secrets.get(operatorSecretName(cluster));
   // While the issuer changes, a member may present a certificate of either one.
   const ca = textOf(secrets.get(trustSecretName(cluster, "operator")) ?? own, "ca.crt");
-  const { members = [], clusterToken = "", clusterID } = cluster.status ?? {};
-  if (clusterID === undefined) return new Map();
-  const labelSelector = selectorText({ ...podSelector(cluster), [labelToken]: clusterToken });
+  const life = lifeOf(cluster);
+  if (life.kind !== "Formed") return new Map();
+  const { members = [] } = cluster.status ?? {};
+  const labelSelector = selectorText({ ...podSelector(cluster), [labelToken]: life.token });
   const options = { namespace: cluster.metadata.namespace, labelSelector, signal: context.signal };
   const { items } = await context.reader.list<Pod>(resources.pods, options);
   const isSecure = hasTls(cluster, "client");

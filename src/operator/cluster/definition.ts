@@ -15,6 +15,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   kind,
+  lifeOf,
   resources,
 } from "../types/index.ts";
 import { withLatch } from "./act/act.ts";
@@ -40,8 +41,9 @@ const sampleLatches = {
 /** The fields that the CRD has to keep before this plan is carried out. */
 export function neededLatches(observed: Observed, context: PlanContext, plan: Plan): LatchSet {
   const { step } = plan;
-  const { clusterID, defaultQuotaBytes } = observed.cluster.status ?? {};
-  const isNew = clusterID === undefined && defaultQuotaBytes === undefined;
+  const { cluster } = observed;
+  const isNew =
+    lifeOf(cluster).kind !== "Formed" && cluster.status?.defaultQuotaBytes === undefined;
   const input = { plan, now: context.now, indexesAndSizesDue: false };
   return {
     ...(isNew ? sampleLatches : {}),

@@ -6,16 +6,19 @@
  * one unbroken line of that log. A standby keeps replaying another cluster's archive.
  */
 import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
-import { type EtcdCluster, hasFormed } from "./cluster.ts";
+import type { EtcdCluster } from "./cluster.ts";
+import { hasOwnData, lifeOf } from "./life.ts";
 
 /**
  * Whether the cluster is a standby, or will be one once its pod runs. A side of a pair has no
  * `standby` in its spec: the operator decides its role and records that in status.transition.
  */
 export function isStandby(cluster: EtcdCluster | undefined): boolean {
-  const { spec, status } = cluster ?? {};
-  const restore = spec?.pair ? status?.transition?.restore : spec?.bootstrap?.restore;
-  return status?.standby !== undefined || (restore?.standby !== undefined && !hasFormed(status));
+  if (cluster === undefined) return false;
+  const { spec, status } = cluster;
+  if (status?.standby !== undefined) return true;
+  const restore = spec.pair ? status?.transition?.restore : spec.bootstrap?.restore;
+  return restore?.standby !== undefined && !hasOwnData(lifeOf(cluster));
 }
 
 const targetFields = ["history", "targetTime", "targetRevision", "targetIndex"] as const;

@@ -26,11 +26,3 @@ export function isHibernated(cluster: Pick<EtcdCluster, "status"> | undefined): 
 /** The members are stopped on purpose, or have not formed a quorum since. */
 export const isHibernatedOrWaking = (cluster: EtcdCluster | undefined): boolean =>
   isHibernated(cluster) || cluster?.status?.hibernation?.phase === "Waking";
-
-/**
- * Whether the cluster has data of its own, and so must never be bootstrapped again. That is so once
- * its members have answered, or if it has adopted existing volumes. Only an adoption leaves a token
- * without a seed.
- */
-export const hasFormed = ({ clusterID, clusterToken, seed }: EtcdClusterStatus = {}): boolean =>
-  clusterID !== undefined || (clusterToken !== undefined && seed === undefined);

@@ -10,6 +10,7 @@ import { type NewestEpoch, type Successor, storageOf } from "../../backup/index.
 import type { EtcdBackupSchedule } from "./backup.ts";
 import type { EtcdCluster } from "./cluster.ts";
 import { isHandedOver, isHandingOver } from "./handover.ts";
+import { epochOf, lifeOf } from "./life.ts";
 import { otherSideOf } from "./pair.ts";
 
 /**
@@ -36,18 +37,20 @@ export function lostEpoch(
   schedule: EtcdBackupSchedule,
 ): NewestEpoch | undefined {
   const newest = schedule.status?.archive?.turn;
-  const { clusterID, handover, turn: own } = cluster.status ?? {};
+  const handover = cluster.status?.handover;
+  const own = epochOf(cluster);
   if (newest?.side === undefined || newest.side !== otherSideOf(cluster)) return undefined;
-  if (clusterID === undefined || isHandedOver(cluster)) return undefined;
+  if (lifeOf(cluster).kind !== "Formed" || isHandedOver(cluster)) return undefined;
   // The archiver may see a takeover before the handover's Job does.
   if (isHandingOver(cluster) && handover && newest.handover === handover.id) return undefined;
-  if (own !== undefined && own.number === undefined) return undefined;
+  if (own.kind === "Forced" || own.kind === "Unread") return undefined;
   // This side has no claim to compare with, so only a real claim of the other side counts. The
   // stored result of an old handover is not enough: this side may have reopened since under an
   // older release, which does not record that.
-  if (own?.scope !== epochScope(cluster, schedule)) return newest.claimed ? newest : undefined;
+  if (own.kind === "None" || own.scope !== epochScope(cluster, schedule))
+    return newest.claimed ? newest : undefined;
   // The numbers are equal if the storage has let both claims succeed.
-  return newest.number >= (own.number ?? 0) ? newest : undefined;
+  return newest.number >= own.number ? newest : undefined;
 }
 
 /**

@@ -7,6 +7,7 @@
 import type { KubeObject } from "../runtime/objects.ts";
 import type { PairSpec } from "./generated/spec.ts";
 import type { ClusterHandover } from "./generated/status.ts";
+import { lifeOf } from "./life.ts";
 import { editRemedy, type Remedy } from "./remedy.ts";
 
 /**
@@ -37,12 +38,13 @@ interface PairSide extends Pick<KubeObject, "metadata"> {
  * `force-1a2b3c4d` lets only the side with that token serve. It means nothing to the other side, or
  * to this side once it has new members with a new token.
  */
-export function consentFor(action: PairAction, { status }: PairSide): string {
+export function consentFor(action: PairAction, cluster: PairSide): string {
+  const { status } = cluster;
   if (action === "reopen") return `${action}-${status?.handover?.id}`;
   // A side has the same token before it first serves and afterwards. A consent to follow from
   // before must not give up the writes that it takes later, so that consent has a suffix.
-  const start = status?.seed === undefined ? "-adopted" : "-start";
-  const stage = action === "follow" && status?.clusterID === undefined ? start : "";
+  const suffixes = { New: "-adopted", Adopting: "-adopted", Seeding: "-start", Formed: "" };
+  const stage = action === "follow" ? suffixes[lifeOf(cluster).kind] : "";
   return `${action}-${status?.clusterToken?.slice(0, 8)}${stage}`;
 }
 

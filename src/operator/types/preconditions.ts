@@ -7,6 +7,7 @@ import type { EtcdCluster } from "./cluster.ts";
 import { isHibernatedOrWaking } from "./cluster.ts";
 import { isHandingOver } from "./handover.ts";
 import { isImporting } from "./import.ts";
+import { lifeOf } from "./life.ts";
 import { isFinal } from "./restore.ts";
 
 /**
@@ -25,7 +26,7 @@ function isReplacingMembers({ status }: EtcdCluster): boolean {
  */
 export const isImportInTheWay = (cluster: EtcdCluster): boolean =>
   isImporting(cluster) &&
-  !(cluster.status?.import?.phase === "Copying" && cluster.status.clusterID !== undefined);
+  !(cluster.status?.import?.phase === "Copying" && lifeOf(cluster).kind === "Formed");
 
 export function restoreObstacle(
   cluster: EtcdCluster,

@@ -21,6 +21,7 @@ import {
   hasTarget,
   isFinal,
   isImportInTheWay,
+  lifeOf,
   type RestoreSettings,
   type RestoreSource,
   resources,
@@ -103,9 +104,9 @@ async function correctFailedRestore(
 ): Promise<number> {
   const { api, namespace, stdout } = context;
   const name = restoreNamed(restoredBy(target));
-  const { clusterID, seed, transition } = target.status ?? {};
   const old = target.spec.bootstrap?.restore;
-  const isEmpty = !clusterID && seed !== undefined && transition?.phase === "Restoring";
+  const isEmpty =
+    lifeOf(target).kind === "Seeding" && target.status?.transition?.phase === "Restoring";
   const hasFailed = hasReason(conditionOf(target, "Degraded"), "RestoreFailed", "SeedJobStuck");
   if (name === undefined || old === undefined || !isEmpty || !hasFailed) {
     throw new Refusal(

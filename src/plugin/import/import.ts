@@ -3,7 +3,7 @@
 import { stringify } from "yaml";
 import { UsageError } from "../../cli/index.ts";
 import { isConflict, orUndefined } from "../../operator/runtime/index.ts";
-import { type EtcdCluster, isImporting, resources } from "../../operator/types/index.ts";
+import { type EtcdCluster, isImporting, lifeOf, resources } from "../../operator/types/index.ts";
 import { checkExists, checkStorage, destinationOf } from "../backups/storage.ts";
 import { readCluster } from "../cluster-objects.ts";
 import type { Flags } from "../commands/flags.ts";
@@ -105,7 +105,7 @@ async function readImporting(
   const { spec, status } = cluster;
   const wanted = spec.bootstrap?.import;
   // bootstrap.import has no effect on a cluster that had formed before it was set.
-  const willImport = wanted !== undefined && status?.clusterID === undefined;
+  const willImport = wanted !== undefined && lifeOf(cluster).kind !== "Formed";
   if (status?.import === undefined && !willImport) {
     throw new Refusal(`EtcdCluster ${name} exists, and is not an import`);
   }

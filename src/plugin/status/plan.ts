@@ -11,6 +11,7 @@ import {
   hasReason,
   isFinal,
   isImporting,
+  lifeOf,
   type Pod,
   resources,
   runbookOf,
@@ -182,13 +183,13 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
 
 /** The members whose pods differ from the current spec, in the order of their restarts. */
 function staleMembers(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
-  const { clusterID, image, leader } = cluster.status ?? {};
+  const { image, leader } = cluster.status ?? {};
   // A newer operator may know fields that this plugin leaves out of the digest. So if the operator reports
   // Stable, no member is stale, whatever the digests say.
   const isStable =
     conditionOf(cluster, "Progressing")?.reason === "Stable" &&
     cluster.status?.observedGeneration === cluster.metadata.generation;
-  if (clusterID === undefined || image === undefined || isStable) return [];
+  if (lifeOf(cluster).kind !== "Formed" || image === undefined || isStable) return [];
   const digest = templateDigest(cluster, image);
   return pods
     .filter(({ metadata }) => metadata.annotations?.[annotationTemplate] !== digest)

@@ -25,6 +25,7 @@ import {
   isFinal,
   isStandby,
   type KnownSuccessor,
+  lifeOf,
   reportedSuccessor,
   usedTakeOver,
 } from "../../operator/types/index.ts";
@@ -53,10 +54,11 @@ export const isBefore = (a: SwitchStage, b: SwitchStage): boolean =>
 const standbySpec = ({ spec }: EtcdCluster) => spec.bootstrap?.restore?.standby;
 
 /** It is a standby, or its spec makes it one. */
-const isOrBecomesStandby = (cluster: EtcdCluster): boolean =>
-  isStandby(cluster) ||
-  (cluster.status?.clusterID !== undefined &&
-    standbySpec(cluster)?.replaces === cluster.status.clusterID);
+function isOrBecomesStandby(cluster: EtcdCluster): boolean {
+  const life = lifeOf(cluster);
+  const isReplaced = life.kind === "Formed" && standbySpec(cluster)?.replaces === life.clusterId;
+  return isStandby(cluster) || isReplaced;
+}
 
 /**
  * Whether clients can use the cluster. The first member of a promoted standby serves while the

@@ -11,12 +11,13 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
-  hasFormed,
+  hasOwnData,
   isClosed,
   isHandedOver,
   isHibernated,
   isStandby,
   isTrueForCurrentSpec,
+  lifeOf,
   nameInCluster,
   type UserSummary,
 } from "../../types/index.ts";
@@ -158,7 +159,7 @@ function planWithoutMembers(
     if (problem) return { subject, steps: [], summary: stalled(problem.reason, problem.message) };
     // A resource that is Ready stays Ready: the members keep its user or role while they are down.
     // A cluster that has not formed has no members. It was created again, or has become a standby.
-    if (isTrueForCurrentSpec(subject, "Ready") && hasFormed(observed.cluster.status))
+    if (isTrueForCurrentSpec(subject, "Ready") && hasOwnData(lifeOf(observed.cluster)))
       return { subject, steps: [] };
     return { subject, steps: [], summary: awaitCluster(observed.cluster) };
   };

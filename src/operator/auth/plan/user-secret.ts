@@ -23,6 +23,7 @@ import {
   isControlledBy,
   issuerRefusal,
   type KubeObject,
+  lifeOf,
   nameInCluster,
   type Secret,
   type UserSummary,
@@ -106,7 +107,7 @@ function secretProblem(
         : `delete Secret ${name}, or create the EtcdUser with another spec.secretName: the Secret does not belong to this user`;
     return stalled("SecretConflict", message);
   }
-  if (observed.cluster.status?.clusterToken !== undefined) return undefined;
+  if (lifeOf(observed.cluster).kind !== "New") return undefined;
   return reconciling("WaitingForCluster", "waiting until the cluster has its TLS settings");
 }
 

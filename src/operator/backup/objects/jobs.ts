@@ -11,6 +11,7 @@ import {
   clientTlsMounts,
   clientUrl,
   containerName,
+  flagsOf,
   inNamespace,
   keyAccess,
   type StorageAccess,
@@ -27,8 +28,9 @@ import {
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
-  hasFormed,
+  hasOwnData,
   type Job,
+  lifeOf,
   type PodIds,
   sharesMembersWithEtcd,
   type V1EnvVar,
@@ -75,7 +77,7 @@ interface SaveJobInput {
  */
 export function whyNoBackupYet(cluster: EtcdCluster): string | undefined {
   const { lineage, members = [] } = cluster.status ?? {};
-  if (lineage !== undefined && hasFormed(cluster.status) && members.length > 0) return undefined;
+  if (lineage !== undefined && hasOwnData(lifeOf(cluster)) && members.length > 0) return undefined;
   if (cluster.status?.standby !== undefined) {
     return `EtcdCluster ${cluster.metadata.name} is a standby; the backup starts once it is promoted`;
   }
@@ -129,7 +131,7 @@ export function saveCommand(
     `--endpoints=${endpoints.join(",")}`,
     ...files.args,
     `--cluster=${namespace}/${name}`,
-    ...(cluster.status?.clusterID ? [`--cluster-id=${cluster.status.clusterID}`] : []),
+    ...flagsOf({ clusterId: cluster.status?.clusterID }),
     `--lineage=${cluster.status?.lineage ?? ""}`,
     ...ownFlags,
     ...(schedule ? [`--schedule=${namespace}/${schedule.name}`] : []),

@@ -8,7 +8,7 @@
 
 import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";
 import { binarySize } from "../../../lib/text/sizes.ts";
-import type { EtcdCluster } from "../../types/index.ts";
+import { type EtcdCluster, lifeOf } from "../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -33,9 +33,9 @@ const overshoot = 1.05;
 
 /** The largest quota that the cluster gets without a change of its spec. */
 function reachableQuotaBytes(cluster: EtcdCluster): number {
-  const { spec, status } = cluster;
+  const { spec } = cluster;
   if (spec.etcdOptions?.quotaBackendBytes !== undefined) return quotaBytes(cluster);
-  const present = status?.clusterToken === undefined ? 0 : quotaBytes(cluster);
+  const present = lifeOf(cluster).kind === "New" ? 0 : quotaBytes(cluster);
   const ceiling = fittingQuotaBytes(spec.storage.maxSize ?? "0");
   return Math.max(present, wantedQuotaBytes(cluster), ceiling);
 }

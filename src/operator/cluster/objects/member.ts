@@ -10,6 +10,7 @@ import { hexId } from "../../../core/types.ts";
 import {
   controllerRef,
   type EtcdCluster,
+  lifeOf,
   type Probes,
   type StatefulSet,
   type Volume,
@@ -150,9 +151,9 @@ function clusterIdArg(cluster: EtcdCluster, token: string, initialCluster: strin
     const seed = bootstrapCluster(sha1, token, initial.value);
     return seed.ok ? [`--quoin-cluster-id=${hexId(seed.value.clusterId)}`] : [];
   }
-  const { clusterToken, clusterID } = cluster.status ?? {};
-  return token === clusterToken && clusterID !== undefined
-    ? [`--quoin-cluster-id=${clusterID}`]
+  const life = lifeOf(cluster);
+  return life.kind === "Formed" && life.token === token
+    ? [`--quoin-cluster-id=${life.clusterId}`]
     : [];
 }
 

@@ -13,6 +13,7 @@ import {
   type Labels,
   type LatchedTls,
   labelManagedBy,
+  lifeOf,
   type Pod,
   type V1ContainerStatus,
 } from "../../types/index.ts";
@@ -180,10 +181,12 @@ export const aliasSelector = ({ metadata }: EtcdCluster): Labels => ({
  * operator has validated it and recorded its cluster ID, so that clients do not reach unchecked
  * data.
  */
-export const servesAliases = ({ spec, status }: EtcdCluster, token: string | undefined): boolean =>
-  spec.serviceAliases !== undefined &&
-  status?.clusterID !== undefined &&
-  status.clusterToken === token;
+export function servesAliases(cluster: EtcdCluster, token: string | undefined): boolean {
+  const life = lifeOf(cluster);
+  return (
+    cluster.spec.serviceAliases !== undefined && life.kind === "Formed" && life.token === token
+  );
+}
 
 export const selectorText = (labels: Labels): string =>
   Object.entries(labels)

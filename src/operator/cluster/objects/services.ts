@@ -9,6 +9,7 @@ import {
   type ClientServiceSpec,
   type EtcdCluster,
   isControlledBy,
+  lifeOf,
   type Service,
 } from "../../types/index.ts";
 import { buildClientService, hasAllFields } from "./cluster.ts";
@@ -93,13 +94,18 @@ export const selectsMembers = ({ status }: EtcdCluster, service: Service | undef
  * right to serve. The operator writes status.clusterID only after both.
  */
 function servedToken(cluster: EtcdCluster, live: Service | undefined): string {
-  const { spec, status: { clusterID, clusterToken = "", seed } = {} } = cluster;
-  if (clusterID !== undefined) return clusterToken;
-  const mustClientsWait =
-    seed === undefined
-      ? spec.pair && !selectsMembers(cluster, live)
-      : (spec.pair ?? spec.bootstrap?.restore);
-  return mustClientsWait ? noMember : clusterToken;
+  const { pair, bootstrap } = cluster.spec;
+  const life = lifeOf(cluster);
+  switch (life.kind) {
+    case "New":
+      return pair ? noMember : "";
+    case "Seeding":
+      return (pair ?? bootstrap?.restore) ? noMember : life.token;
+    case "Adopting":
+      return pair && !selectsMembers(cluster, live) ? noMember : life.token;
+    case "Formed":
+      return life.token;
+  }
 }
 
 /** `member` is ignored for the client Service. */

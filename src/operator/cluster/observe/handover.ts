@@ -17,6 +17,7 @@ import {
   type EtcdCluster,
   isControlledBy,
   isHandingOver,
+  lifeOf,
   type Pod,
   resources,
   type Volume,
@@ -42,12 +43,12 @@ export async function observeHandover(
   endpoints: ReadonlyMap<string, string>,
   context: ObserveContext,
 ): Promise<ObservedHandover> {
-  const { handover, demotion, seed, clusterID } = cluster.status ?? {};
+  const { handover, demotion } = cluster.status ?? {};
   const schedules = all.filter(({ spec }) => spec.continuous);
   const job = handover && (await observeJob(cluster, context));
   // A side of a pair has adopted volumes, whose members may have been closed under an earlier
   // EtcdCluster.
-  const isAdopting = cluster.spec.pair !== undefined && (seed ?? clusterID) === undefined;
+  const isAdopting = cluster.spec.pair !== undefined && lifeOf(cluster).kind === "Adopting";
   const isNeeded =
     isAdopting || isHandingOver(cluster) || present.members.some((member) => member.probe?.closed);
   // The members' record is read after the Job. So if the Job has ended or is gone, the record

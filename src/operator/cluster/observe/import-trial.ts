@@ -7,7 +7,7 @@
 
 import { secretText } from "../../../lib/secrets/pem.ts";
 import { tryCertificate } from "../../../trust/index.ts";
-import { type EtcdCluster, hasFormed, type Secret } from "../../types/index.ts";
+import { type EtcdCluster, hasOwnData, lifeOf, type Secret } from "../../types/index.ts";
 import { certificateSource, certificateUses } from "../objects/index.ts";
 
 /** Describes the first certificate that works with etcd and not with Quoin. */
@@ -15,7 +15,7 @@ export async function tryImportSecrets(
   cluster: EtcdCluster,
   secrets: readonly Secret[],
 ): Promise<string | undefined> {
-  if (cluster.spec.bootstrap?.import === undefined || hasFormed(cluster.status)) return undefined;
+  if (cluster.spec.bootstrap?.import === undefined || hasOwnData(lifeOf(cluster))) return undefined;
   const read = (name: string, field: string): string =>
     secretText(secrets.find(({ metadata }) => metadata.name === name)?.data, field);
   for (const portName of ["client", "peer"] as const) {

@@ -13,6 +13,7 @@ import {
   isControlledBy,
   type KubeObject,
   type LatchedTls,
+  lifeOf,
   resources,
   type StatefulSet,
   type TlsMode,
@@ -46,10 +47,10 @@ export async function findLostTls(
   objects: Objects,
   context: ObserveContext,
 ): Promise<LatchedTls | undefined> {
-  const { clusterToken, tls } = cluster.status ?? {};
-  if (clusterToken === undefined || tls !== undefined) return undefined;
+  const life = lifeOf(cluster);
+  if (life.kind === "New" || cluster.status?.tls !== undefined) return undefined;
   const pods = objects.sets
-    .filter(({ metadata }) => metadata.labels?.[labelToken] === clusterToken)
+    .filter(({ metadata }) => metadata.labels?.[labelToken] === life.token)
     .flatMap((set) => lastWrittenSpec(set, objects)?.template.spec ?? []);
   const args = pods.flatMap(({ containers }) => containers).flatMap((it) => it.args ?? []);
   const shows = (portName: TlsPortName): boolean =>
@@ -145,8 +146,8 @@ export function requireTlsStatus(cluster: EtcdCluster | undefined): void {
 /**
  * Whether the members' pods let admission assign their user ids, although status.podIds is missing.
  */
-export function hasLostPodIds({ status }: EtcdCluster, objects: Objects): boolean {
-  if (status?.clusterToken === undefined || status.podIds !== undefined) return false;
+export function hasLostPodIds(cluster: EtcdCluster, objects: Objects): boolean {
+  if (lifeOf(cluster).kind === "New" || cluster.status?.podIds !== undefined) return false;
   return objects.sets.some((set) => {
     const { metadata, spec } = lastWrittenSpec(set, objects)?.template ?? {};
     const namesConstraint = metadata?.annotations?.[annotationRequiredScc] !== undefined;

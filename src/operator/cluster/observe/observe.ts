@@ -15,6 +15,7 @@ import {
   isControlledBy,
   type Job,
   type KubeObject,
+  lifeOf,
   type Pod,
   resources,
   type Service,
@@ -224,9 +225,9 @@ async function observeStorageJobs(
   };
   const ofPair = (name: string) => (spec.pair ?? status.pair ?? status.turn) && ifPresent(name);
   const [lookUpJob, claimJob, earlierJob] = await Promise.all([
-    status.clusterID === undefined
-      ? observeStandaloneJob(cluster, context)
-      : ofPair(lookUpJobName(cluster)),
+    lifeOf(cluster).kind === "Formed"
+      ? ofPair(lookUpJobName(cluster))
+      : observeStandaloneJob(cluster, context),
     ofPair(claimJobName(cluster)),
     status.emptyStart && ifPresent(earlierJobName(cluster)),
   ]);

@@ -41,7 +41,7 @@ export function availability(
   // A cluster that has answered before and then lost its quorum is not "Bootstrapping", even if it
   // never had all its members.
   const hasLostQuorum =
-    (facts.status.clusterID ?? facts.status.incident) !== undefined &&
+    (facts.life.kind === "Formed" || facts.status.incident !== undefined) &&
     !hasQuorum(facts) &&
     !isBriefOutage(facts);
   if (!bootstrapped && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum)

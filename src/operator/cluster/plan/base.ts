@@ -43,7 +43,7 @@ export function conflicts(facts: Facts): Plan | undefined {
     return stopPlan("NameConflict", message, 5_000);
   }
   // Adopt nothing until the volumes have shown which cluster this is (its --initial-cluster-token).
-  if (facts.status.clusterToken === undefined) return undefined;
+  if (facts.life.kind === "New") return undefined;
   return stepPlan(
     { kind: "adopt", target: kind, name, uid },
     "Adopting",
@@ -84,7 +84,7 @@ function memberObjects(
   // Adopt a StatefulSet only with its volume. Otherwise clean-up would delete it, and its pod may
   // serve the only copy of some data.
   const hasVolume =
-    facts.status.clusterToken === undefined
+    facts.life.kind === "New"
       ? facts.observed.foreignVolumes.some((it) => it.member === name)
       : volume !== undefined;
   return [

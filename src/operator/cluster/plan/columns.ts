@@ -24,10 +24,10 @@ export function columns(facts: Facts, plan: Plan): Pick<EtcdClusterStatus, "role
  * that a standby can take over. Superseded: it is not closed, although another cluster has taken
  * its place.
  */
-function roleOf({ cluster, status }: Facts, { problems = [] }: Plan): EtcdClusterStatus["role"] {
+function roleOf({ cluster, life }: Facts, { problems = [] }: Plan): EtcdClusterStatus["role"] {
   if (isClosed(cluster)) return "Closed";
   if (problems.some((it) => hasReason(it, "TurnLost", "SuccessorFound"))) return "Superseded";
-  if (status.clusterID === undefined) return isStandby(cluster) ? "Standby" : undefined;
+  if (life.kind !== "Formed") return isStandby(cluster) ? "Standby" : undefined;
   return cluster.spec.pair && "Primary";
 }
 

@@ -17,7 +17,7 @@
 import {
   consentsTo,
   type EtcdClusterStatus,
-  hasFormed,
+  hasOwnData,
   isClosed,
   isPrimary,
   type Problem,
@@ -55,19 +55,19 @@ function matches(facts: Facts): boolean {
  * consent, so that field identifies the side.
  */
 function asksThisSide(facts: Facts, consent: string): boolean {
-  const { cluster, status } = facts;
+  const { cluster, status, life } = facts;
   switch (actions.find((action) => consent.startsWith(`${action}-`))) {
     case "promote":
-      return isPrimary(cluster) && !hasFormed(status);
+      return isPrimary(cluster) && !hasOwnData(life);
     case "force":
       return (
         isPrimary(cluster) &&
-        (!hasFormed(status) || (newMembers(facts) ?? competingEpoch(facts)) !== undefined)
+        (!hasOwnData(life) || (newMembers(facts) ?? competingEpoch(facts)) !== undefined)
       );
     case "reopen":
       return isPrimary(cluster) && isClosed(cluster);
     case "follow":
-      return !isPrimary(cluster) && (hasFormed(status) || status.pair?.start !== "Standby");
+      return !isPrimary(cluster) && (hasOwnData(life) || status.pair?.start !== "Standby");
     case undefined:
       return true;
   }

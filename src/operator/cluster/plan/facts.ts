@@ -10,6 +10,10 @@ import {
   conditionOf,
   type EtcdCluster,
   type EtcdClusterStatus,
+  epochOf,
+  type HeldEpoch,
+  type Life,
+  lifeOf,
   type MemberStatus,
   progressSuffix,
   sharesMembersWithEtcd,
@@ -40,6 +44,8 @@ export interface Facts {
    */
   readonly intent: Intent;
   readonly status: EtcdClusterStatus;
+  readonly life: Life;
+  readonly epoch: HeldEpoch;
   readonly members: readonly ObservedMember[];
   readonly voters: readonly ObservedMember[];
   readonly learners: readonly ObservedMember[];
@@ -79,6 +85,8 @@ export function gatherFacts(observed: Observed, context: PlanContext): Facts {
     cluster,
     intent: cluster.spec.pair ? pairIntent(observed, cluster.spec.pair, steps) : steps,
     status: cluster.status ?? {},
+    life: lifeOf(cluster),
+    epoch: epochOf(cluster),
     members,
     voters,
     learners: members.filter((it) => it.peer?.learner === true),
@@ -142,10 +150,10 @@ const briefOutageMsMax = 15_000;
 const restartMsMax = 30_000;
 
 /** Whether the stored condition Available shows a quorum. */
-export function statusShowsQuorum({ cluster, status }: Facts): boolean {
+export function statusShowsQuorum({ cluster, life }: Facts): boolean {
   const available = conditionOf(cluster, "Available");
   // A cluster serves before it has all of its first members.
-  if (available?.reason === "Bootstrapping") return status.clusterID !== undefined;
+  if (available?.reason === "Bootstrapping") return life.kind === "Formed";
   return available?.status === "True" || available?.reason === "Closed";
 }
 

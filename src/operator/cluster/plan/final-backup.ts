@@ -7,11 +7,12 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   type FinalBackupStatus,
-  hasFormed,
+  hasOwnData,
   hasReason,
   isHandedOver,
   isHibernatedOrWaking,
   lacksEncryption,
+  lifeOf,
   type Notice,
   nextCondition,
   optionsOf,
@@ -119,7 +120,7 @@ function planDeletion(observed: ObservedFinalBackup, now: string): FinalBackupPl
   }
   if (observed.isNamespaceEnding)
     return skip("the namespace is being deleted, so no Job can start");
-  if (!hasFormed(cluster.status)) return skip("the cluster has never had a member");
+  if (!hasOwnData(lifeOf(cluster))) return skip("the cluster has never had a member");
   if (isHandedOver(cluster) || hasReason(backup?.status, "HandedOver"))
     return skip("a standby has taken over all its data");
   if (sharesMembersWithEtcd(cluster) && cluster.status?.import?.oldMembers?.length !== 0)

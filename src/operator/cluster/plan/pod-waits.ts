@@ -9,7 +9,7 @@
 import {
   advise,
   commandRemedy,
-  hasFormed,
+  hasOwnData,
   type Problem,
   repairRemedy,
   sideOf,
@@ -74,13 +74,13 @@ function strandedSeed(facts: Facts, seed: ObservedMember): Diagnosis {
  * reported as NodeUnreachable, MemberLost or QuorumLost instead.
  */
 function withoutNode(facts: Facts, pending: readonly ObservedMember[]): Diagnosis | undefined {
-  const isFormed = hasFormed(facts.status);
-  if (isFormed && facts.observed.live === undefined) return undefined;
+  const hasData = hasOwnData(facts.life);
+  if (hasData && facts.observed.live === undefined) return undefined;
   const members = pending.filter((it) => !facts.voters.includes(it));
   const [member] = members;
   if (member === undefined) return undefined;
   const cause = goneNodeCause(member);
-  if (isFormed) {
+  if (hasData) {
     const message = `${cause}. It has no vote yet, and is replaced after spec.repair.gracePeriod`;
     return { reason: "MemberPending", message, members };
   }

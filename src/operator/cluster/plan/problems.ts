@@ -11,7 +11,7 @@ import {
   type ClusterProblem,
   conditionOf,
   type FoundProblem,
-  hasFormed,
+  hasOwnData,
   hasReason,
   isDegrading,
   isHibernatedOrWaking,
@@ -116,7 +116,7 @@ export function withProblems(facts: Facts, decided: Plan): Plan {
   const { problem: ofStage, ...plan } = decided;
   const run = (checks: readonly Check[]): FoundProblem[] =>
     checks.flatMap((it) => it(facts, plan) ?? []);
-  const isServing = facts.observed.live !== undefined && facts.status.clusterID !== undefined;
+  const isServing = facts.observed.live !== undefined && facts.life.kind === "Formed";
   const ofMembers = facts.observed.live === undefined ? [] : diagnoses(facts);
   const isExplained = ofMembers.some((it) => explains(it, ofStage));
   const obstacle = isExplained ? undefined : ofStage;
@@ -190,7 +190,7 @@ function carriedOverProblems(facts: Facts, plan: Plan, isUnexplained: boolean): 
  * work, only a loss that status already shows is reported.
  */
 function lacksQuorum(facts: Facts, plan: Plan): boolean {
-  if (hasQuorum(facts) || !hasFormed(facts.status)) return false;
+  if (hasQuorum(facts) || !hasOwnData(facts.life)) return false;
   if (facts.status.incident || conditionOf(facts.cluster, "Degraded")?.reason === "QuorumLost")
     return true;
   return (

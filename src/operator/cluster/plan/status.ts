@@ -58,22 +58,20 @@ export function buildStatus(
   input: StatusInput,
 ): EtcdClusterStatus {
   const facts = gatherFacts(observed, context);
-  const old = facts.status;
+  const { status: old, life } = facts;
   const live = observed.live !== undefined;
   const listedCount = facts.members.filter((it) => it.peer !== undefined).length;
   // The first member of a new cluster counts only once status has its cluster id, because it may
   // still fail validation.
-  const hasOwnMemberList = live && old.clusterID !== undefined;
+  const hasOwnMemberList = live && life.kind === "Formed";
   const hasAllVoters =
     hasOwnMemberList &&
     facts.voterCount >= facts.cluster.spec.replicas &&
     facts.healthyVoters >= facts.cluster.spec.replicas;
-  // Only a cluster that has adopted existing volumes has no first member (`seed`) in status.
-  const isAdopted = hasOwnMemberList && old.seed === undefined;
   const bootstrapped =
     old.bootstrapped === true ||
     (hasAllVoters && !sharesMembersWithEtcd(facts.cluster)) ||
-    isAdopted;
+    (hasOwnMemberList && life.origin === "Adoption");
   const lastKnownLeader = lacksAccess(facts) ? old.leader : undefined;
   const leader = live ? facts.leader?.name : lastKnownLeader;
   // The lineage is the cluster's first --initial-cluster-token, and labels its backups. Restores

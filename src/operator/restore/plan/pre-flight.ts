@@ -8,8 +8,9 @@ import {
   droppedRestoreFieldAdvice,
   type EtcdCluster,
   type EtcdRestore,
-  hasFormed,
+  hasOwnData,
   hasTarget,
+  lifeOf,
   type PastRestore,
   pastRestore,
   restoredBy,
@@ -52,7 +53,7 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
         `There is no EtcdCluster ${name} in this namespace: create it, or use mode NewCluster.`,
       );
     }
-    if (cluster.status?.clusterToken === undefined) {
+    if (lifeOf(cluster).kind === "New") {
       // The cluster may yet adopt existing volumes. Those list its past restores, and may show that
       // a request of this name has run already.
       return wait(`Waiting for EtcdCluster ${name} to start${problemSuffix(cluster)}.`);
@@ -191,8 +192,9 @@ export function conflictMessage(
  * Whether a new cluster is still searching its storage, to choose between its newest backup and an
  * empty start. A request left in Git must not put an older backup in place of that.
  */
-function isSearching({ spec, status = {} }: EtcdCluster): boolean {
-  if (spec.pair !== undefined && status.pair?.start === undefined) return !hasFormed(status);
-  if (spec.bootstrap?.restore?.ifNoBackup !== "StartEmpty") return false;
-  return !hasFormed(status) && status.startedEmpty === undefined;
+function isSearching(cluster: EtcdCluster): boolean {
+  const { spec, status = {} } = cluster;
+  if (hasOwnData(lifeOf(cluster))) return false;
+  if (spec.pair !== undefined && status.pair?.start === undefined) return true;
+  return spec.bootstrap?.restore?.ifNoBackup === "StartEmpty" && status.startedEmpty === undefined;
 }

@@ -6,6 +6,7 @@ import {
   type EtcdBackup,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  lifeOf,
 } from "../../types/index.ts";
 import { buildSafetyBackup, encryptionOf, isSafetyOf, safetyBackupName } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
@@ -86,15 +87,11 @@ function awaitAdopted(
   { restore, now }: ObservedRestore,
   cluster: EtcdCluster,
 ): RestorePlan | undefined {
-  const { bootstrapped, seed } = cluster.status ?? {};
-  const isStarting = conditionOf(cluster, "Available")?.reason === "Bootstrapping";
-  if (
-    !isStarting ||
-    bootstrapped ||
-    seed !== undefined ||
-    withoutQuorumMs(cluster, now) === undefined
-  )
-    return undefined;
+  const isStarting =
+    conditionOf(cluster, "Available")?.reason === "Bootstrapping" && !cluster.status?.bootstrapped;
+  const life = lifeOf(cluster);
+  const hasSeed = life.kind === "Seeding" || (life.kind === "Formed" && life.origin === "Seed");
+  if (!isStarting || hasSeed || withoutQuorumMs(cluster, now) === undefined) return undefined;
   const message =
     "waiting up to 5 minutes for the adopted members to answer, to back them up. To restore at once, cancel this request and create one with spec.safetyBackup.skip";
   const status = inPhase(restore, "SafetyBackup", message, now);
@@ -144,8 +141,9 @@ export function withoutQuorumMs(cluster: EtcdCluster, now: string): number | und
     return undefined;
   // The condition's time is that of the bootstrap, not of this silence. If the silence lasts, the
   // reason becomes QuorumLost, with a time of its own.
-  const { seed, clusterID } = cluster.status ?? {};
-  if (condition?.reason === "Bootstrapping" && seed && clusterID) return 0;
+  const life = lifeOf(cluster);
+  if (condition?.reason === "Bootstrapping" && life.kind === "Formed" && life.origin === "Seed")
+    return 0;
   const sinceMs = Date.parse(condition?.lastTransitionTime ?? "");
   return Number.isNaN(sinceMs) ? Number.POSITIVE_INFINITY : Date.parse(now) - sinceMs;
 }

@@ -11,6 +11,7 @@ import {
   type EtcdRestore,
   type FailedRestore,
   isFinal,
+  lifeOf,
   type PastRestore,
   resources,
   restoredBy,
@@ -95,10 +96,11 @@ async function resolveBootstrap(
   const { status = {}, spec, metadata } = cluster;
   const restore = spec.bootstrap?.restore;
   if (restore === undefined) return undefined;
+  const life = lifeOf(cluster);
   const isUnresolved =
-    status.clusterID === undefined
-      ? status.transition?.request !== bootstrapRequest(restore)
-      : restore.standby?.replaces === status.clusterID;
+    life.kind === "Formed"
+      ? restore.standby?.replaces === life.clusterId
+      : status.transition?.request !== bootstrapRequest(restore);
   return isUnresolved ? resolveSource(context.api, metadata, restore, context.signal) : undefined;
 }
 

@@ -49,9 +49,9 @@ export const emptyStartIn = (
  * which status.ancestors shows. A restore of one of its own backups does not end it. A cluster that
  * started empty under an older operator gets `{}`.
  */
-export function emptyStartOf({ status, intent }: Facts): EmptyStart | undefined {
+export function emptyStartOf({ status, intent, life }: Facts): EmptyStart | undefined {
   if (status.ancestors?.length || status.import !== undefined) return undefined;
-  if (status.clusterID !== undefined && status.emptyStart !== undefined) return status.emptyStart;
+  if (life.kind === "Formed" && status.emptyStart !== undefined) return status.emptyStart;
   const isNewSide = status.pair?.start === "New" && (intent.restore ?? intent.import) === undefined;
   return isNewSide || status.startedEmpty !== undefined ? (status.emptyStart ?? {}) : undefined;
 }

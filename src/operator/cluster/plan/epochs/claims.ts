@@ -15,7 +15,7 @@ import {
   type ClusterEpoch,
   type EtcdBackupSchedule,
   epochScope,
-  hasFormed,
+  hasOwnData,
   hasReopenedSince,
   isClosed,
   type Job,
@@ -90,20 +90,20 @@ export function reportedCompetingEpoch(facts: Facts): NewestEpoch | undefined {
  * recovery or an adoption. Undefined if there are none, or if their first member has no data yet.
  */
 export function newMembers(facts: Facts): NewMembers | undefined {
-  const { intent: pair, status } = facts;
-  if (pair.kind !== "Pair") return undefined;
+  const { intent: pair, status, life } = facts;
+  if (pair.kind !== "Pair" || life.kind === "New") return undefined;
   const transition =
     status.transition && isInProgress(status.transition) ? status.transition : undefined;
   const next = transition && isBeforeSwitch(facts, transition) ? transition : undefined;
-  const isAdopted = next === undefined && status.seed === undefined;
-  if (next === undefined && status.clusterID !== undefined) return undefined;
+  const isAdopted = next === undefined && life.kind === "Adopting";
+  if (next === undefined && life.kind === "Formed") return undefined;
   const areRunning = facts.members.some((it) => it.statefulSet !== undefined);
   if (isAdopted && areRunning && selectsMembers(facts.cluster, facts.observed.clientService))
     return undefined;
   const members = next ? facts.observed.next?.members : facts.members;
   const seed = members?.find(({ name }) => name === (next ?? status).seed);
   if (!isAdopted && seed?.volume?.initialCluster === undefined) return undefined;
-  const token = next?.token ?? status.clusterToken ?? "";
+  const token = (next ?? life).token;
   const id = claimId(facts.cluster, token);
   // A side without a quorum gives the consent for its present members. It also covers the seed of
   // their recovery, which is what claims the epoch.
@@ -144,15 +144,16 @@ export function mayOvertake(facts: Facts, competing: NewestEpoch | undefined): b
  */
 function lateClaim(facts: Facts): ClaimParams | undefined {
   const schedule = epochSchedule(facts);
-  const { intent: pair, cluster } = facts;
-  const { clusterID, clusterToken: token = "", turn: own, transition } = facts.status;
-  if (pair.kind !== "Pair" || schedule === undefined || clusterID === undefined) return undefined;
+  const { intent: pair, cluster, life, epoch: own } = facts;
+  if (pair.kind !== "Pair" || schedule === undefined || life.kind !== "Formed") return undefined;
   if (!hasQuorum(facts) || isClosed(cluster) || newMembers(facts) !== undefined) return undefined;
+  const { token } = life;
   const id = claimId(cluster, token);
   const params = { id, token, revision: facts.leader?.probe?.revision, bump: 0, after: undefined };
-  // These members have no epoch number yet. If the spec has named the other side since their
-  // consent, that side's epoch may be the later one, so the consent is not passed on.
-  if (own && own.number === undefined)
+  if (own.kind === "Unread") return { ...params, id: own.claim };
+  // If the spec has named the other side since the consent, that side's epoch may be the later one.
+  // So the consent is not passed on.
+  if (own.kind === "Forced")
     return {
       ...params,
       id: own.claim,
@@ -164,19 +165,21 @@ function lateClaim(facts: Facts): ClaimParams | undefined {
   const overtaking = { ...params, after: newest.number };
   if (lostEpoch(cluster, schedule) !== undefined)
     return mayOvertake(facts, newest) ? overtaking : undefined;
-  if (own?.scope !== epochScope(cluster, schedule)) {
+  if (own.kind === "None" || own.scope !== epochScope(cluster, schedule)) {
     if (newest.number === 0 || newest.side === pair.side) return params;
     // An older release claimed no epoch when it reopened the cluster. The revisions show whether
     // that happened after the other side's epoch began.
     const revision = newest.sharedRevision ?? Number.POSITIVE_INFINITY;
     return hasReopenedSince(cluster, { revision }) ? overtaking : undefined;
   }
-  const { number = 0, confirmedAt } = own;
+  const { number, confirmedAt } = own;
   const isMissing = newest.number < number && msSince(facts, confirmedAt) > reportLagMsMax;
   // A restore has claimed an epoch and then failed. Without a new claim, the standby would take
   // that restore's members for newer than those that serve.
   const isOutdated =
-    newest.number > number && newest.side === pair.side && transition?.phase === "Failed";
+    newest.number > number &&
+    newest.side === pair.side &&
+    facts.status.transition?.phase === "Failed";
   return isMissing || isOutdated ? { ...params, id: own.claim } : undefined;
 }
 
@@ -208,8 +211,8 @@ export const blockingEpoch = (facts: Facts): NewestEpoch | undefined =>
  * serves. That member has taken no write, so nothing is lost. Data that the user has chosen is
  * given up only by consent.
  */
-export function startsOver({ intent, status }: Facts): boolean {
-  if (hasFormed(status) || intent.kind !== "Pair") return false;
+export function startsOver({ intent, status, life }: Facts): boolean {
+  if (hasOwnData(life) || intent.kind !== "Pair") return false;
   const { start, lastTurn } = status.pair ?? {};
   return start === "Standby" || lastTurn !== undefined || intent.keep === "other";
 }
@@ -272,11 +275,16 @@ export function claimLate(facts: Facts): Plan | undefined {
     return isStorageReachable ? deleteJob(job) : runClaimJob(facts, params);
   }
   const epoch = claimed && confirmedEpoch(facts, params.id, claimed.number);
-  const own = facts.status.turn;
-  const isKnown =
-    own?.claim === epoch?.claim && own?.number === epoch?.number && own?.scope === epoch?.scope;
-  const needsConfirming =
-    claimed && !competing && !(msSince(facts, own?.confirmedAt) <= reportLagMsMax);
-  if (isKnown && !needsConfirming) return undefined;
+  const own = facts.epoch;
+  const isStored =
+    epoch === undefined
+      ? own.kind === "None"
+      : own.kind === "Claimed" &&
+        own.claim === epoch.claim &&
+        own.number === epoch.number &&
+        own.scope === epoch.scope &&
+        // A refused claim confirms nothing, so its time is not renewed.
+        (competing !== undefined || msSince(facts, own.confirmedAt) <= reportLagMsMax);
+  if (isStored) return undefined;
   return stepPlan({ kind: "latch", set: { turn: epoch } }, "ClaimingTurn", message);
 }

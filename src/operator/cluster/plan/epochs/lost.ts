@@ -96,7 +96,7 @@ export function fence(facts: Facts): Plan | undefined {
   if (
     facts.intent.kind !== "Pair" ||
     !facts.intent.specPrefersOtherSide ||
-    facts.status.turn === undefined
+    facts.epoch.kind === "None"
   )
     return undefined;
   if (!competing?.claimed || !competing.storing || mayOvertake(facts, competing)) return undefined;

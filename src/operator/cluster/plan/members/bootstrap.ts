@@ -12,11 +12,11 @@
 import { changedCodes, type JobReport, parseArtifactKey } from "../../../../backup/index.ts";
 import {
   advise,
-  hasFormed,
   hasReason,
   hasTarget,
   type LatchedTls,
   repairRemedy,
+  type Seeding,
   type TlsMode,
 } from "../../../types/index.ts";
 import {
@@ -79,18 +79,17 @@ import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
 import { hasOtherClass } from "./other-storage.ts";
 
-const hasToken = (facts: Facts): boolean => facts.status.clusterToken !== undefined;
-
 /** Latches token, seed, version and image before any object is created. */
 export function latchIdentity(facts: Facts): Plan | undefined {
-  if (!hasToken(facts)) {
+  if (facts.life.kind === "New") {
     const mayHoldData = facts.observed.foreignVolumes.some(
       (it) => it.hasInitialCluster || it.unbound !== true,
     );
     return mayHoldData ? foundVolumes(facts) : latchNew(facts);
   }
   const quota = wantedQuotaBytes(facts.cluster);
-  const isEmpty = !hasFormed(facts.status) && facts.members.every((it) => it.volume === undefined);
+  const isEmpty =
+    facts.life.kind === "Seeding" && facts.members.every((it) => it.volume === undefined);
   // The size can also go down, if the API server refused the larger PVC.
   if (isEmpty && quota !== (facts.status.defaultQuotaBytes ?? quota)) {
     const message = `the default quota follows spec.storage.size: ${quota} bytes`;
@@ -117,7 +116,7 @@ function updatePodIds(facts: Facts): Plan | undefined {
   const hasBegun = facts.members.some(
     (it) => (it.volume?.initialCluster ?? it.statefulSet) !== undefined,
   );
-  if (hasFormed(facts.status) || hasBegun || podIds === facts.status.podIds) return undefined;
+  if (facts.life.kind !== "Seeding" || hasBegun || podIds === facts.status.podIds) return undefined;
   const message = `user and group ids of pods: ${podIds ?? "Fixed"}`;
   return stepPlan({ kind: "latch", set: { podIds } }, "Latching", message);
 }
@@ -141,7 +140,7 @@ export function detachForeign(facts: Facts): Plan | undefined {
  * that removing a bad tag from the spec returns to the last working image.
  */
 function isImageProven(facts: Facts): boolean {
-  if (facts.status.clusterID === undefined) return !hasFormed(facts.status);
+  if (facts.life.kind !== "Formed") return facts.life.kind === "Seeding";
   if (facts.status.version === undefined) return true;
   if (facts.observed.live === undefined || facts.healthyVoters < quorum(facts.voterCount))
     return false;
@@ -307,11 +306,11 @@ export interface NewIncarnation extends ObservedIncarnation {
 }
 
 /** Starts the seed of the present incarnation. */
-export function startPresentSeed(facts: Facts): Plan | undefined {
+export function startPresentSeed(facts: Facts, { token, seed }: Seeding): Plan | undefined {
   const { members, live } = facts.observed;
   return bringUpSeed(facts, {
-    token: facts.status.clusterToken ?? "",
-    seed: facts.status.seed ?? "",
+    token,
+    seed,
     ...seedOrigin(facts),
     members,
     ...(live ? { live } : {}),
@@ -375,7 +374,8 @@ function startSeed(
   }
   // The seed's quota may have risen for the restored data. No client has reached it yet, so it can
   // restart at once.
-  const mayHaveLargerQuota = !hasFormed(facts.status) && facts.status.grownSizeBytes !== undefined;
+  const mayHaveLargerQuota =
+    facts.life.kind === "Seeding" && facts.status.grownSizeBytes !== undefined;
   if (
     member.statefulSet.digest !== facts.templateDigest ||
     isBroken(facts, member) ||
@@ -526,7 +526,7 @@ function remedy(facts: Facts, report: JobReport, source: SeedSource, retry: stri
  */
 export function latchClusterId(facts: Facts): Plan | undefined {
   const id = facts.observed.live?.clusterId;
-  if (id === undefined || facts.status.clusterID !== undefined) return undefined;
+  if (id === undefined || facts.life.kind === "Formed") return undefined;
   const step = { kind: "latch", set: { clusterID: id } } as const;
   return onceClaimed(facts, stepPlan(step, "Bootstrapping", `cluster ${id} has formed`));
 }

@@ -92,7 +92,7 @@ export function toleratedStorage(facts: Facts, indexesAndSizesDue: boolean): str
     case "tolerate":
       return anyDiffers ? storageText(facts) : nothingTolerated;
     case "undecided": {
-      if (status.clusterID === undefined) return undefined;
+      if (facts.life.kind !== "Formed") return undefined;
       if (!anyDiffers) return indexesAndSizesDue ? nothingTolerated : undefined;
       const hasSpecChanged = status.observedGeneration !== facts.cluster.metadata.generation;
       return hasSpecChanged ? nothingTolerated : storageText(facts);

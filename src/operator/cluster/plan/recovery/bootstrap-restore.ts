@@ -67,7 +67,7 @@ export function bootstrapTransition(facts: Facts): Transition | undefined {
     transition.token !== facts.status.clusterToken
   )
     return undefined;
-  return facts.status.clusterID === undefined ? transition : undefined;
+  return facts.life.kind === "Formed" ? undefined : transition;
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   commandRemedy,
   conditionOf,
   editRemedy,
-  hasFormed,
+  hasOwnData,
   type Incident,
   joinAdvice,
   recoveryRefusal,
@@ -75,14 +75,13 @@ const lostSince = (facts: Facts): string =>
 
 function isIncidentDue(facts: Facts): boolean {
   const condition = availability(facts);
-  if (!hasFormed(facts.status) || condition?.status !== "False" || statusShowsQuorum(facts))
+  if (!hasOwnData(facts.life) || condition?.status !== "False" || statusShowsQuorum(facts))
     return false;
-  // A formed cluster without a cluster ID has adopted its volumes, and no member has answered yet.
-  // No incident opens while those members may still be starting.
+  // No incident opens while adopted members may still be starting.
   const isStarting =
     msSince(facts, condition.lastTransitionTime) < scaledByQuota(facts.cluster, resumeMsMax) ||
     facts.members.some((it) => it.pod?.justCreatedOrDeleted !== false);
-  if (facts.status.clusterID === undefined && isStarting) return false;
+  if (facts.life.kind === "Adopting" && isStarting) return false;
   if (facts.members.some((it) => isStopped(facts, it))) return false;
   // Give a new incarnation time to answer.
   const { transition } = facts.status;

@@ -7,7 +7,7 @@
  */
 
 import { binarySize } from "../../../../lib/text/sizes.ts";
-import { hasFormed, hasReason } from "../../../types/index.ts";
+import { hasReason } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -48,9 +48,9 @@ function sizeForData(facts: Facts): number {
  * This does not apply to a standby. It keeps its volume and its Job, so its report would not show
  * which size was too small.
  */
-function sizeForSeed({ status, members }: Facts): number {
-  if (hasFormed(status) || status.transition?.restore?.standby !== undefined) return 0;
-  const { job, volume } = members.find((it) => it.name === status.seed) ?? {};
+function sizeForSeed({ status, life, members }: Facts): number {
+  if (life.kind !== "Seeding" || status.transition?.restore?.standby !== undefined) return 0;
+  const { job, volume } = members.find((it) => it.name === life.seed) ?? {};
   return volume && hasReason(job?.report, "NotEnoughSpace") ? 2 * quantityBytes(volume.size) : 0;
 }
 
@@ -73,7 +73,8 @@ function endRefusedGrowth(facts: Facts): Plan | undefined {
 function raiseQuotaForData(facts: Facts): Plan | undefined {
   const present = quotaBytes(facts.cluster);
   const wanted = wantedQuotaBytes(facts.cluster);
-  const isFullSeed = !hasFormed(facts.status) && usedBytes(facts) >= quotaWarningShare * present;
+  const isFullSeed =
+    facts.life.kind === "Seeding" && usedBytes(facts) >= quotaWarningShare * present;
   const inTemplates = Math.max(0, ...facts.members.map((it) => it.statefulSet?.quotaBytes ?? 0));
   const next = isFullSeed ? wanted : Math.min(inTemplates, wanted);
   if (!(next > present)) return undefined;

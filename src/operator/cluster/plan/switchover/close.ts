@@ -14,7 +14,7 @@
 import {
   type ClusterHandover,
   type EtcdBackupSchedule,
-  hasFormed,
+  hasOwnData,
   hasReason,
   isClosed,
   isHandingOver,
@@ -289,7 +289,7 @@ function recordSpecRequest(facts: Facts): Plan | undefined {
   if (asked === undefined || newHandover(facts) === undefined) return undefined;
   const { id, standby, schedule } = asked;
   // A manifest from before a disaster or a demotion must not close the cluster that comes after it.
-  if (!hasFormed(facts.status))
+  if (!hasOwnData(facts.life))
     return enter(
       facts,
       { id, standby, phase: "Withdrawn" },

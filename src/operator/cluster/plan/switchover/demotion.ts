@@ -13,7 +13,7 @@ import {
   advise,
   type Demotion,
   type EtcdBackupSchedule,
-  hasFormed,
+  hasOwnData,
   hasReason,
   hasReopenedSince,
   isHandedOver,
@@ -62,7 +62,7 @@ function findSuccessor(
         : schedule.status?.archive?.successor;
     return successor ? [{ ...successor, schedule }] : [];
   });
-  return hasFormed(facts.status) && !isHandedOver(facts.cluster) ? found[0] : undefined;
+  return hasOwnData(facts.life) && !isHandedOver(facts.cluster) ? found[0] : undefined;
 }
 
 /** The reason and message of condition Superseded, while it is True. */

@@ -16,7 +16,7 @@ import {
   consentRemedy,
   type EtcdBackupSchedule,
   epochScope,
-  hasFormed,
+  hasOwnData,
   hasReason,
   isHandedOver,
   type Job,
@@ -45,8 +45,8 @@ import { pairRestore, takeOverRefusal } from "./pair-storage.ts";
  * The flags that only a side without members gives to its lookup: whose data the user has chosen,
  * or that this side may begin if the storage is empty.
  */
-function choiceFlags({ status }: Facts, { keep, mayBegin }: PairIntent): string[] {
-  if (hasFormed(status)) return [];
+function choiceFlags({ life }: Facts, { keep, mayBegin }: PairIntent): string[] {
+  if (hasOwnData(life)) return [];
   if (keep !== undefined) return flagsOf({ keep });
   return mayBegin ? ["--may-begin"] : [];
 }
@@ -176,7 +176,7 @@ function successorLookUp(facts: Facts): ReturnType<typeof askStorage> | undefine
  * continue. It also deletes every other lookup of a formed cluster, whose answer would be stale.
  */
 export function awaitSuccessor(facts: Facts): Plan | undefined {
-  if (facts.status.clusterID === undefined) return undefined;
+  if (facts.life.kind !== "Formed") return undefined;
   const { job, result } = successorLookUp(facts) ?? {};
   const next = result && "next" in result ? result.next : undefined;
   if (job === undefined || next === "delete") return removeLookUp(facts);
@@ -190,7 +190,7 @@ export function pairProblem(facts: Facts): Problem | undefined {
   const blocked = (message: string | undefined): Problem | undefined =>
     message === undefined ? undefined : { reason: "HandoverBlocked", message };
   const { schedule } = facts.intent;
-  if (typeof schedule === "string") return hasFormed(facts.status) ? blocked(schedule) : undefined;
+  if (typeof schedule === "string") return hasOwnData(facts.life) ? blocked(schedule) : undefined;
   if (facts.status.standby !== undefined && facts.intent.isPrimary)
     return blocked(takeOverRefusal(facts.cluster, schedule));
   const { result } = successorLookUp(facts) ?? {};

@@ -292,11 +292,11 @@ const needed = (facts: Facts): readonly string[] => [
 ];
 
 /**
- * A new cluster waits for all its certificates. A formed cluster stops only for the operator's
+ * A cluster waits for all its certificates until it has formed. After that it stops only for the operator's
  * certificate, because without it every member would look lost.
  */
 function unusable(facts: Facts): Plan | undefined {
-  const isFormed = facts.status.clusterID !== undefined;
+  const isFormed = facts.life.kind === "Formed";
   const waited = isFormed ? [operatorSecretName(facts.cluster)] : needed(facts);
   const names = hasTls(facts.cluster, "client") || !isFormed ? waited : [];
   const refused = refusedIssuer(facts);
@@ -322,7 +322,7 @@ function latchPeerName(facts: Facts): Plan | undefined {
     return undefined;
   }
   // The old members of an import lack the name.
-  const isJoining = facts.intent.import && facts.status.clusterID === undefined;
+  const isJoining = facts.intent.import && facts.life.kind !== "Formed";
   const hasOld =
     sharesMembersWithEtcd(facts.cluster) || (isJoining && facts.status.import?.phase !== "Copying");
   if (hasOld || peerNameFault(facts) !== undefined) return undefined;

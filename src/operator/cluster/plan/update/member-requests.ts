@@ -68,7 +68,7 @@ export function requestedRestart(facts: Facts): Plan | undefined {
     if (facts.voters.length === 0 || !facts.voters.every(isHealthy)) return undefined;
     return end(asked, "Completed", `restarted ${asked.member ?? "all members"}`);
   }
-  if (facts.status.clusterID === undefined) return end(asked, "Completed", tooEarly);
+  if (facts.life.kind !== "Formed") return end(asked, "Completed", tooEarly);
   const unknown = unknownMember(facts, asked.member);
   if (unknown !== undefined) return end(asked, "Failed", unknown);
   // The pods of an unfinished earlier request still restart.
@@ -106,7 +106,7 @@ export function requestedLeaderChange(facts: Facts): Plan | undefined {
 function chooseLeader(facts: Facts, asked: MemberRequest): Plan {
   const end = (phase: "Completed" | "Failed", message: string): Plan =>
     record("leaderChange", outcome(facts, asked, phase, message));
-  if (facts.status.clusterID === undefined) return end("Completed", tooEarly);
+  if (facts.life.kind !== "Formed") return end("Completed", tooEarly);
   const unknown = unknownMember(facts, asked.member);
   if (unknown !== undefined) return end("Failed", unknown);
   if (isHibernatedOrWaking(facts.cluster)) return end("Failed", "the cluster is hibernated");
