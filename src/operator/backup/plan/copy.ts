@@ -9,6 +9,7 @@
 import { timeText } from "../../runtime/index.ts";
 import {
   type CopyStatus,
+  copyReport,
   type EtcdBackup,
   inResourceTerms,
   isHandedOver,
@@ -102,17 +103,14 @@ function lastCopy(observed: ObservedSchedule, digest: string | undefined): CopyS
   if (job.state === "complete") {
     const {
       message = `Job ${job.name} has succeeded.`,
-      pruned,
-      outlook,
-      warning,
-    } = job.report ?? {};
-    const note = pruned?.problem ? ` Retention did not finish: ${pruned.problem}` : "";
+      retentionProblem,
+      restoreProblem,
+    } = copyReport(job) ?? {};
+    const note = retentionProblem ? ` Retention did not finish: ${retentionProblem}` : "";
     const status = endedCopy(observed, job, { isSuccess: true }, `${message}${note}`);
-    // `outlook` says what a restore from the second storage would give. "Other" means that it would
-    // refuse, or miss the newest backup. Unverified copies are the user's choice by spec.verify, so
-    // only the message names those.
-    const isProblem = outlook === "Other" && warning !== undefined;
-    return isProblem ? { ...status, restoreProblem: inResourceTerms(warning) } : status;
+    return restoreProblem === undefined
+      ? status
+      : { ...status, restoreProblem: inResourceTerms(restoreProblem) };
   }
   const isLate = observed.nowMs - Date.parse(job.startTime ?? "") > stuckMaxMs;
   const isGivenUp = job.stuck !== undefined && (isLate || job.digest !== digest);

@@ -4,6 +4,7 @@
  */
 import { storageKey } from "../../cluster/objects/index.ts";
 import { isCopy } from "../../record.ts";
+import { hasSucceeded } from "../../types/index.ts";
 import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
 import type { BackupNotice, BackupPlan } from "./types.ts";
@@ -35,7 +36,7 @@ export function planDeletion(observed: ObservedBackup, hasFinalizer: boolean): B
   const { artifact } = status;
   const key = artifact && storageKey(spec.destination, artifact.uri);
   if (artifact === undefined || key === undefined) return release();
-  if (deleteJob?.report?.outcome === "Succeeded" || deleteJob?.state === "complete") {
+  if (hasSucceeded(deleteJob) || deleteJob?.state === "complete") {
     const message = `deleted ${artifact.uri}`;
     return release({ type: "Normal", reason: "ArtifactDeleted", message });
   }

@@ -15,6 +15,7 @@ import {
   nextCondition,
   type Reason,
   type ReverifyStatus,
+  verifiedCounts,
 } from "../../types/index.ts";
 import { isCurrent } from "../objects/cron-job.ts";
 import { isOrphanOfSchedule } from "../objects/names.ts";
@@ -104,9 +105,11 @@ function verdict(
 function lastCheck({ schedule, verifyJobs = [] }: ObservedSchedule): ReverifyStatus | undefined {
   if (schedule.spec.reverify === undefined) return undefined;
   const old = schedule.status?.reverify;
-  const { startTime, report } = verifyJobs.find((job) => job.report?.checked) ?? {};
-  if (startTime === undefined || report?.checked === undefined) return old;
-  const { passed, damaged, damagedKeys } = report.checked;
+  const job = verifyJobs.find(verifiedCounts);
+  const counts = verifiedCounts(job);
+  if (job?.startTime === undefined || counts === undefined) return old;
+  const { startTime } = job;
+  const { passed, damaged, damagedKeys } = counts;
   const isOlder = Date.parse(startTime) < Date.parse(old?.startTime ?? "");
   return isOlder ? old : { startTime, passed, damaged, damagedKeys };
 }

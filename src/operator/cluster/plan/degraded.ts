@@ -32,6 +32,30 @@ export function lastMessage(facts: Facts): string {
   return listed?.message ?? last?.message.split(afterCause).at(-1) ?? "";
 }
 
+/** How status shows that a problem is that of the Job which is now being repeated. */
+const isOfRepeatedJob = {
+  // An edit of the spec begins a new lookup.
+  RestoreSourceMissing: ({ cluster }: Facts): boolean =>
+    conditionOf(cluster, "Degraded")?.observedGeneration === cluster.metadata.generation,
+  // Every refusal that is not the Job's makes Progressing False.
+  ImportRefused: ({ cluster }: Facts): boolean =>
+    conditionOf(cluster, "Progressing")?.status === "True",
+};
+
+/**
+ * The problem of a failed Job, for the plan that repeats that Job. Degraded stays True during the
+ * attempt, so that its alert can fire.
+ */
+export function problemOfLastAttempt(
+  facts: Facts,
+  reason: keyof typeof isOfRepeatedJob,
+): Pick<Plan, "problem"> {
+  const isShown = conditionOf(facts.cluster, "Degraded")?.reason === reason;
+  return isShown && isOfRepeatedJob[reason](facts)
+    ? { problem: { reason, message: lastMessage(facts) } }
+    : {};
+}
+
 /** Status identifies a step only by its message, so the failure begins with that. */
 export const stepFailure = (plan: Plan, error: string): Problem => ({
   reason: "StepFailed",

@@ -13,17 +13,20 @@
 import { type NewestEpoch, neededRelease } from "../../../../backup/index.ts";
 import {
   type ClusterEpoch,
+  claimedEpoch,
+  claimReport,
   type EtcdBackupSchedule,
   epochScope,
+  filledSeed,
   hasOwnData,
   hasReopenedSince,
+  hasSucceeded,
   isClosed,
   type Job,
   lostEpoch,
   type Transition,
 } from "../../../types/index.ts";
 import {
-  annotationTemplate,
   buildClaimJob,
   type ClaimParams,
   claimId,
@@ -34,6 +37,7 @@ import {
 import type { ObservedMember, ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, hasQuorum, msSince, stepPlan } from "../facts.ts";
 import type { PairIntent } from "../intent/types.ts";
+import { currentJob, hasEnded, type JobRules, type JobState, syncJob } from "../job.ts";
 import { isBeforeSwitch, isInProgress } from "../recovery/phases.ts";
 import { pairRestore } from "../switchover/pair-storage.ts";
 import type { Plan } from "../types.ts";
@@ -113,7 +117,7 @@ export function newMembers(facts: Facts): NewMembers | undefined {
   const overtaken = isConsented ? pair.force?.epoch : undefined;
   // Adopted members, and a standby that took a handover, lack no revision that clients have seen.
   // So they need no bump.
-  const continues = isAdopted || seed?.job?.report?.handover !== undefined;
+  const continues = isAdopted || filledSeed(seed?.job)?.handover !== undefined;
   return {
     pair,
     seed,
@@ -197,14 +201,14 @@ export function jobOfClaim(
   params: ClaimParams | undefined,
 ): ObservedStandaloneJob | undefined {
   const job = facts.observed.claimJob;
-  if (job === undefined || job.deleting) return undefined;
-  const digest = wantedJob(facts, params)?.metadata.annotations?.[annotationTemplate];
-  return job.digest === digest ? job : undefined;
+  return job && currentJob(wantedJob(facts, params), job);
 }
 
 /** The epoch that was claimed first, and keeps the new members from serving. */
-export const blockingEpoch = (facts: Facts): NewestEpoch | undefined =>
-  jobOfClaim(facts, newMembers(facts))?.report?.rival;
+export function blockingEpoch(facts: Facts): NewestEpoch | undefined {
+  const report = claimReport(jobOfClaim(facts, newMembers(facts)));
+  return report?.kind === "Refused" ? report.competing : undefined;
+}
 
 /**
  * Whether a refused claim makes the side drop its first member and ask the storage again which side
@@ -218,37 +222,34 @@ export function startsOver({ intent, status, life }: Facts): boolean {
 }
 
 /**
- * Does not wait for the Job's pod, so that a dead node cannot hold up the next claim. That is safe:
- * all that the pod could still write is a claim of this side.
+ * A dead node must not hold up the next claim, so the deletion does not wait for the Job's pod. That
+ * is safe: all that the pod could still write is a claim of this side.
  */
-const deleteJob = ({ name, uid }: ObservedStandaloneJob): Plan =>
-  stepPlan(
-    { kind: "delete", target: "Job", name, uid, inBackground: true },
-    "CleaningUp",
-    `deleting Job ${name}`,
-  );
+const rules: JobRules = { inBackground: true };
+
+const hasRun = (job: ObservedStandaloneJob): boolean => hasEnded(job) || hasSucceeded(job);
+
+const deleteJob = ({ step, job }: Extract<JobState, { kind: "Delete" }>): Plan =>
+  stepPlan(step, "CleaningUp", `deleting Job ${job.name}`);
 
 /**
- * Creates the Job, or replaces one that has ended. Call it only while the claim has no usable
+ * Creates the Job, or replaces one that `isSpent`. Call it only while the claim has no usable
  * result.
  */
-export function runClaimJob(facts: Facts, params: ClaimParams): Plan | undefined {
-  const job = facts.observed.claimJob;
-  if (job !== undefined) {
-    const hasEnded = job.state !== "running" || job.report?.outcome === "Succeeded";
-    return hasEnded && !job.deleting ? deleteJob(job) : undefined;
-  }
-  const object = wantedJob(facts, params);
-  return (
-    object && stepPlan({ kind: "create", object }, "ClaimingTurn", "claiming the pair's epoch")
-  );
+export function runClaimJob(facts: Facts, params: ClaimParams, isSpent = hasRun): Plan | undefined {
+  const state = syncJob(wantedJob(facts, params), facts.observed.claimJob, { ...rules, isSpent });
+  if (state.kind === "Create")
+    return stepPlan(state.step, "ClaimingTurn", "claiming the pair's epoch");
+  return state.kind === "Delete" && state.cause === "Spent" ? deleteJob(state) : undefined;
 }
 
+/** Deletes the Job of a claim that is no longer wanted, or has other settings now. */
 export function removeClaimJob(facts: Facts): Plan | undefined {
   const job = facts.observed.claimJob;
-  if (job === undefined || job.deleting) return undefined;
+  if (job === undefined) return undefined;
   const params = facts.status.demotion ? undefined : (newMembers(facts) ?? lateClaim(facts));
-  return jobOfClaim(facts, params) ? undefined : deleteJob(job);
+  const state = syncJob(wantedJob(facts, params), job, rules);
+  return state.kind === "Delete" ? deleteJob(state) : undefined;
 }
 
 /** The value for status.turn, once the storage has granted this claim. */
@@ -264,16 +265,17 @@ export function confirmedEpoch(facts: Facts, claim: string, number: number): Clu
 export function claimLate(facts: Facts): Plan | undefined {
   const params = lateClaim(facts);
   if (params === undefined) return undefined;
-  const job = jobOfClaim(facts, params);
-  if (job?.report === undefined) return runClaimJob(facts, params);
-  const { claimed, rival: competing, message } = job.report;
-  if ((claimed ?? competing ?? neededRelease(job.report, "turns")) === undefined) {
+  const report = claimReport(jobOfClaim(facts, params));
+  if (report === undefined) return runClaimJob(facts, params);
+  if (report.kind === "Unknown" || (report.kind === "Failed" && !neededRelease(report, "turns"))) {
     // Replace a failed Job once the storage is reachable again. The kubelet's back-off grows to
     // five minutes, during which the other side would not learn of this epoch.
-    const isStorageReachable =
-      epochSchedule(facts)?.status?.archive?.turn !== undefined && job.idleMs > retryMs;
-    return isStorageReachable ? deleteJob(job) : runClaimJob(facts, params);
+    const isStorageReachable = epochSchedule(facts)?.status?.archive?.turn !== undefined;
+    const isSpent = (job: ObservedStandaloneJob): boolean =>
+      hasRun(job) || (isStorageReachable && job.idleMs > retryMs);
+    return runClaimJob(facts, params, isSpent);
   }
+  const claimed = claimedEpoch(report);
   const epoch = claimed && confirmedEpoch(facts, params.id, claimed.number);
   const own = facts.epoch;
   const isStored =
@@ -284,7 +286,7 @@ export function claimLate(facts: Facts): Plan | undefined {
         own.number === epoch.number &&
         own.scope === epoch.scope &&
         // A refused claim confirms nothing, so its time is not renewed.
-        (competing !== undefined || msSince(facts, own.confirmedAt) <= reportLagMsMax);
+        (report.kind === "Refused" || msSince(facts, own.confirmedAt) <= reportLagMsMax);
   if (isStored) return undefined;
-  return stepPlan({ kind: "latch", set: { turn: epoch } }, "ClaimingTurn", message);
+  return stepPlan({ kind: "latch", set: { turn: epoch } }, "ClaimingTurn", report.message);
 }

@@ -19,7 +19,17 @@
  */
 
 import { type ClaimedEpoch, neededRelease } from "../../../../backup/index.ts";
-import { advise, type ClusterEpoch, consentRemedy, repairRemedy } from "../../../types/index.ts";
+import {
+  advise,
+  type ClusterEpoch,
+  claimedEpoch,
+  claimReport,
+  consentRemedy,
+  failureOf,
+  filledSeed,
+  hasSucceeded,
+  repairRemedy,
+} from "../../../types/index.ts";
 import { claimJobName, forcedClaimId } from "../../objects/index.ts";
 import { type Facts, msSince, stepPlan, waitPlan } from "../facts.ts";
 import { stopAll } from "../members/hibernation.ts";
@@ -77,28 +87,28 @@ export function onceClaimed(facts: Facts, latch: Plan): Plan {
 function admission(facts: Facts, members: NewMembers): Admission | undefined {
   const { id, seed, pair } = members;
   const job = jobOfClaim(facts, members);
-  const report = job?.report;
+  const report = claimReport(job);
   // A standby claims the epoch itself when it takes over, in the Job that has filled the seed.
-  const seeded = seed?.job?.report;
+  const seeded = filledSeed(seed?.job);
   const admissionOf = ({ number, revision }: ClaimedEpoch): Admission => ({
     epoch: confirmedEpoch(facts, id, number),
     revision,
   });
-  if (job && report?.claimed && !report.rival && job.idleMs < freshMs)
-    return admissionOf(report.claimed);
+  if (job && report?.kind === "Granted" && job.idleMs < freshMs) return admissionOf(report.claimed);
   if (areClosed(facts, members)) return {};
-  // `rival` is an epoch that other members have claimed first.
-  if (report?.rival) return undefined;
+  if (report?.kind === "Refused") return undefined;
   if (seeded?.claimed && isFresh(facts, members, seeded.claimed))
     return admissionOf(seeded.claimed);
+  const ofSeed = seeded ?? failureOf(seed?.job);
   const isOldImage = report
-    ? neededRelease(report, "turns")
-    : seeded && !seeded.features?.includes("turns");
+    ? report.kind === "Failed" && neededRelease(report, "turns")
+    : ofSeed && !ofSeed.features?.includes("turns");
   if (isOldImage) return {};
   const isConsented = pair.force?.claim === id && pair.force.epoch === undefined;
   const isForced = pair.promote === "Force" && (!seeded?.claimed || obstacle(facts, members));
   if (!isConsented && !isForced) return undefined;
-  const revision = (report?.claimed ?? seeded?.claimed)?.revision ?? unclaimedRevision(members);
+  const revision =
+    (claimedEpoch(report) ?? seeded?.claimed)?.revision ?? unclaimedRevision(members);
   return { epoch: { claim: forcedClaimId(id), forcedAt: facts.context.now }, revision };
 }
 
@@ -146,7 +156,7 @@ export function finishRaise(facts: Facts): Plan | undefined {
   const members = newMembers(facts);
   const { seed, transition, revision = 0 } = members ?? {};
   if (!seed?.probe?.closed) return undefined;
-  const claimed = jobOfClaim(facts, members)?.report?.claimed;
+  const claimed = claimedEpoch(claimReport(jobOfClaim(facts, members)));
   // Only a recovery's seed can be closed for a handover, and it has then made no claim.
   if (transition?.kind === "Recovery" && claimed === undefined) return undefined;
   return raise(seed.name, claimed?.revision ?? revision);
@@ -156,10 +166,12 @@ export function finishRaise(facts: Facts): Plan | undefined {
 function obstacle(facts: Facts, members: NewMembers): string | undefined {
   const { schedule } = members.pair;
   if (typeof schedule === "string") return schedule;
-  const { name, report, stuck, idleMs = 0 } = jobOfClaim(facts, members) ?? {};
-  if (report?.outcome === "Succeeded") return undefined;
-  if (report)
-    return `fix the storage, and delete Job ${name} to try again at once: ${report.message.replace(/\.$/, "")}`;
+  const job = jobOfClaim(facts, members);
+  if (job === undefined || hasSucceeded(job)) return undefined;
+  const { name, stuck, idleMs } = job;
+  const failure = failureOf(job);
+  if (failure)
+    return `fix the storage, and delete Job ${name} to try again at once: ${failure.message.replace(/\.$/, "")}`;
   return stuck || idleMs > freshMs
     ? `get Job ${name} to run: ${stuck ?? "it has no result"}`
     : undefined;

@@ -6,16 +6,11 @@
  * seed) of a new cluster. To latch a decision is to write it to status before acting on it.
  */
 
-import { conditionOf, droppedAdvice, hasReason } from "../../../types/index.ts";
-import {
-  annotationTemplate,
-  buildPeerCheck,
-  hasTls,
-  peerHostname,
-  tlsOf,
-} from "../../objects/index.ts";
-import { lastMessage } from "../degraded.ts";
-import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { droppedAdvice, failureOf } from "../../../types/index.ts";
+import { buildPeerCheck, hasTls, peerHostname, tlsOf } from "../../objects/index.ts";
+import { problemOfLastAttempt } from "../degraded.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { currentJob, type JobRules, syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
 import { awaitRollout } from "./old-members.ts";
 import { latchImport, reason, requestedImport } from "./phases.ts";
@@ -24,6 +19,8 @@ import { latchSnapshot } from "./snapshot.ts";
 
 /** A failed check of the peer ports is repeated after this time. */
 const retryMs = 20_000;
+
+const rules: JobRules = { isSpent: (job) => job.state === "failed" && job.idleMs >= retryMs };
 
 const refused = (message: string): Plan => stopPlan("ImportRefused", message, 5_000);
 
@@ -75,17 +72,15 @@ export function checkImport(facts: Facts): Plan | undefined {
 
 /** Undefined once the Job has reached every peer port. */
 function checkPeers(facts: Facts, clusterId: string): Plan | undefined {
-  const { members = [], peerCheck: job } = facts.observed.import ?? {};
+  const { members = [], peerCheck } = facts.observed.import ?? {};
   const urls = members.map((it) => it.peerUrl);
   const object = buildPeerCheck(facts.cluster, clusterId, urls, facts.context.defaultImage);
   const message = `Job ${object.metadata.name} dials the old members' peer ports`;
   const wait = waitPlan(reason, message, 1_000);
-  if (job === undefined)
-    return keepingRefusal(facts, stepPlan({ kind: "create", object }, reason, message));
-  const isStale = job.digest !== object.metadata.annotations?.[annotationTemplate];
-  if (isStale || job.deleting || (job.state === "failed" && job.idleMs >= retryMs)) {
-    return keepingRefusal(facts, removePeerCheck(facts) ?? wait);
-  }
+  const state = syncJob(object, peerCheck, rules);
+  if (state.kind === "Create") return keepingRefusal(facts, stepPlan(state.step, reason, message));
+  const job = state.kind === "Delete" ? undefined : currentJob(object, peerCheck);
+  if (job === undefined) return keepingRefusal(facts, removePeerCheck(facts) ?? wait);
   if (job.state === "complete") return undefined;
   const failure = peerFailure(facts);
   if (failure !== undefined) return refused(failure);
@@ -94,29 +89,23 @@ function checkPeers(facts: Facts, clusterId: string): Plan | undefined {
 }
 
 function peerFailure({ cluster, observed }: Facts): string | undefined {
-  const report = observed.import?.peerCheck?.report;
-  if (report?.outcome !== "Failed") return undefined;
+  const failure = failureOf(observed.import?.peerCheck);
+  if (failure === undefined) return undefined;
   const name = `${peerHostname(cluster).replace("member", "*")}.DOMAIN`;
   const trust = hasTls(cluster, "peer")
     ? `, with a certificate of the old peers' authority that names ${name}`
     : "";
-  return `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}: ${report.message}`;
+  return `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}: ${failure.message}`;
 }
 
-/** Degraded stays True while a failed Job is repeated, so that its alert can fire. */
 function keepingRefusal(facts: Facts, plan: Plan): Plan {
-  // Every other refusal makes Progressing False. So both conditions together mean that the Job is
-  // being repeated.
-  const isRepeat =
-    hasReason(conditionOf(facts.cluster, "Degraded"), "ImportRefused") &&
-    conditionOf(facts.cluster, "Progressing")?.status === "True";
-  const message = peerFailure(facts) ?? (isRepeat ? lastMessage(facts) : undefined);
-  if (message === undefined) return plan;
+  const message = peerFailure(facts);
+  if (message === undefined) return { ...plan, ...problemOfLastAttempt(facts, "ImportRefused") };
   return { ...plan, problem: { reason: "ImportRefused", message } };
 }
 
 export function removePeerCheck(facts: Facts): Plan | undefined {
-  const job = facts.observed.import?.peerCheck;
-  if (job === undefined || job.deleting) return undefined;
-  return stepPlan(deleteStep("Job", job.name, job.uid), reason, `deleting Job ${job.name}`);
+  const state = syncJob(undefined, facts.observed.import?.peerCheck);
+  if (state.kind !== "Delete") return undefined;
+  return stepPlan(state.step, reason, `deleting Job ${state.job.name}`);
 }

@@ -6,6 +6,7 @@
  * status.import.movedRevision is a revision that the old cluster reached after the snapshot.
  */
 
+import { filledSeed } from "../../../types/index.ts";
 import { revisionBump, type SeedSource } from "../../objects/index.ts";
 import type { Facts } from "../facts.ts";
 import type { Plan } from "../types.ts";
@@ -26,7 +27,9 @@ export function pullSource(facts: Facts): SeedSource | undefined {
 /** Keeps the revision from the Job's report, before clean-up deletes the Job. */
 export function latchSnapshot(facts: Facts): Plan | undefined {
   const { phase, snapshotRevision: known } = facts.status.import ?? {};
-  const restored = facts.members.find((it) => it.name === facts.status.seed)?.job?.report?.restored;
+  const restored = filledSeed(
+    facts.members.find((it) => it.name === facts.status.seed)?.job,
+  )?.restored;
   if (phase !== "Copying" || known !== undefined || restored === undefined) return undefined;
   const snapshotRevision = restored.revision - revisionBump(requestedImport(facts) ?? {});
   return latchImport(facts, { snapshotRevision }, `the snapshot has revision ${snapshotRevision}`);

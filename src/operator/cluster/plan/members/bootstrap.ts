@@ -9,11 +9,14 @@
  * it.
  */
 
-import { changedCodes, type JobReport, parseArtifactKey } from "../../../../backup/index.ts";
+import { changedCodes, parseArtifactKey } from "../../../../backup/index.ts";
 import {
   advise,
+  failureOf,
+  filledSeed,
   hasReason,
   hasTarget,
+  type JobFailure,
   type LatchedTls,
   repairRemedy,
   type Seeding,
@@ -459,7 +462,7 @@ function fillVolume(
   }
   // After a takeover, the Job's report is enough. Clients cannot write meanwhile, and Kubernetes
   // completes a Job only seconds after its process has ended.
-  if (job.state === "complete" || job.report?.handover?.outcome === "Taken") {
+  if (job.state === "complete" || filledSeed(job)?.handover?.outcome === "Taken") {
     const initialCluster = `${name}=${peerUrl(facts.cluster, name)}`;
     const step = volumeStep(volume.name, volume.uid, { kind: "initialCluster", initialCluster });
     return seedStep(step, `the volume of seed ${name} is filled`);
@@ -485,17 +488,17 @@ function fillVolume(
 function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: ObservedJob): Plan {
   const name = seedJobName(seed);
   const retry = `to retry now, delete Job ${name}`;
-  const { report } = job;
+  const failure = failureOf(job);
   // A standby's pod is evicted now and then. That is no failure, because the next pod resumes.
-  const isResuming = facts.observed.standby !== undefined && hasReason(report, "Interrupted");
-  if (report?.outcome === "Failed" && !isResuming) {
-    const { reason: code = "Failed" } = report;
+  const isResuming = facts.observed.standby !== undefined && hasReason(failure, "Interrupted");
+  if (failure !== undefined && !isResuming) {
+    const { reason: code = "Failed" } = failure;
     const history = facts.intent.restore?.source.history;
     const advice = failureAdvice(
-      report,
+      failure,
       facts.observed.standby !== undefined && history !== undefined,
     );
-    const shown = advise`${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${repairRemedy("FixJob", remedy(facts, report, source, retry))}.`;
+    const shown = advise`${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${repairRemedy("FixJob", remedy(facts, failure, source, retry))}.`;
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", ...shown } };
   }
@@ -508,16 +511,16 @@ function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: O
   return { ...wait, problem: seedJobProblem(seed, job, source.kind === "restore") };
 }
 
-function remedy(facts: Facts, report: JobReport, source: SeedSource, retry: string): string {
-  if (hasReason(report, "NotEnoughSpace") && copiesExistingData(source)) {
+function remedy(facts: Facts, failure: JobFailure, source: SeedSource, retry: string): string {
+  if (hasReason(failure, "NotEnoughSpace") && copiesExistingData(source)) {
     return `raise ${facts.status.standby ? "spec.storage.size" : sizeField(facts.cluster)} to get a larger volume, of ${largerSize(facts)} or more`;
   }
   const isReplay =
     source.kind === "restore" && !source.restore.standby && hasTarget(source.restore.source);
-  if (isReplay && hasReason(report, "TargetUnavailable", ...changedCodes)) {
+  if (isReplay && hasReason(failure, "TargetUnavailable", ...changedCodes)) {
     return `give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices), or ${retry}`;
   }
-  if (source.kind === "pull" || !hasReason(report, ...changedCodes)) return retry;
+  if (source.kind === "pull" || !hasReason(failure, ...changedCodes)) return retry;
   return `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
 }
 

@@ -13,9 +13,9 @@ import {
   type Advice,
   advise,
   type BootstrapRestore,
-  conditionOf,
   conflictingFields,
   droppedRestoreFieldAdvice,
+  filledSeed,
   hasTarget,
   type Job,
   overruledFields,
@@ -36,10 +36,11 @@ import {
   storageUri,
   volumeName,
 } from "../../objects/index.ts";
-import { lastMessage } from "../degraded.ts";
+import { problemOfLastAttempt } from "../degraded.ts";
 import { emptyStartIn } from "../empty-start/record.ts";
 import { onceClaimed } from "../epochs/gate.ts";
-import { deleteStep, type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { syncJob } from "../job.ts";
 import { markUsed } from "../switchover/close.ts";
 import type { Plan } from "../types.ts";
 import { lookUp, type NoBackup } from "./look-up.ts";
@@ -210,7 +211,7 @@ function searchStorage(facts: Facts, restore: BootstrapRestore, search: BackupSe
     const set = { transition: undefined, startedEmpty: bootstrapRequest(restore), emptyStart };
     const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
     const plan = stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
-    const warning = warningOf(facts.observed.lookUpJob?.report);
+    const { warning } = result;
     return warning ? { ...plan, warning: { reason: "RestoreWarning", message: warning } } : plan;
   }
   return awaitLookUp(facts, job, result);
@@ -229,20 +230,13 @@ export function awaitLookUp(facts: Facts, job: Job, result: NoBackup & Advice): 
     next === "create"
       ? stepPlan({ kind: "create", object: job }, "Restoring", message)
       : ((next && removeLookUp(facts)) ?? waitPlan("Restoring", message));
-  // Degraded stays True during a repeated lookup, so that its alert can fire.
-  const last = conditionOf(facts.cluster, "Degraded");
-  const isRepeat =
-    last?.reason === "RestoreSourceMissing" &&
-    last.observedGeneration === facts.cluster.metadata.generation;
-  return isRepeat
-    ? { ...work, problem: { reason: "RestoreSourceMissing", message: lastMessage(facts) } }
-    : work;
+  return { ...work, ...problemOfLastAttempt(facts, "RestoreSourceMissing") };
 }
 
 export function removeLookUp(facts: Facts): Plan | undefined {
-  const job = facts.observed.lookUpJob;
-  if (job === undefined || job.deleting) return undefined;
-  return stepPlan(deleteStep("Job", job.name, job.uid), "CleaningUp", `deleting Job ${job.name}`);
+  const state = syncJob(undefined, facts.observed.lookUpJob);
+  if (state.kind !== "Delete") return undefined;
+  return stepPlan(state.step, "CleaningUp", `deleting Job ${state.job.name}`);
 }
 
 /**
@@ -265,17 +259,18 @@ export function bootstrapFilled(facts: Facts): Plan | undefined {
   if (transition?.phase !== "Restoring" || seed?.volume?.initialCluster === undefined)
     return undefined;
   const location = transition.restore?.source.location;
-  const more = expectationOf(transition, seed.job?.report);
+  const filled = filledSeed(seed.job);
+  const more = expectationOf(transition, filled);
   const uri = location?.key === undefined ? "its data" : storageUri(location, location.key);
   const content = more.reached === undefined ? uri : `the state of ${more.reached.time}`;
   const message = `${transition.seed} holds ${content}: starting and validating it`;
-  const id = seed.job?.report?.handover?.id;
+  const id = filled?.handover?.id;
   const set = {
     ...inheritedAncestors(facts, { ...transition, ...more }),
     ...(id && markUsed(facts, usedTakeOver(id))),
   };
   const plan = latchPhase(facts, transition, "Validating", message, more, set);
-  return withWarning(plan, warningOf(seed.job?.report));
+  return withWarning(plan, warningOf(filled));
 }
 
 /**

@@ -5,7 +5,7 @@
  * a restore would lose.
  */
 
-import type { LogFigures, Transition } from "../../../types/index.ts";
+import { filledSeed, type LogFigures, type Transition } from "../../../types/index.ts";
 import { labelDetached, revisionBump } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import type { Facts } from "../facts.ts";
@@ -78,7 +78,7 @@ function restoredRevision(
   { seed, reached, restore }: Transition,
 ): number | undefined {
   const { manifest, restored } =
-    facts.observed.next?.members.find((it) => it.name === seed)?.job?.report ?? {};
+    filledSeed(facts.observed.next?.members.find((it) => it.name === seed)?.job) ?? {};
   const ofFile = restored && restore && restored.revision - revisionBump(restore);
   return reached?.revision ?? manifest?.revision ?? ofFile;
 }

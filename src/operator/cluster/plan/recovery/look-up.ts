@@ -7,10 +7,19 @@
  * to which that log is replayed on top of the backup (the base).
  */
 
-import { type JobReport, neededRelease, sizesOf } from "../../../../backup/index.ts";
-import { hasReason, inResourceTerms, type Job, type ResolvedSource } from "../../../types/index.ts";
+import { neededRelease, sizesOf } from "../../../../backup/index.ts";
 import {
-  annotationTemplate,
+  type FoundBackup,
+  hasReason,
+  inResourceTerms,
+  isTransient,
+  type Job,
+  type JobFailure,
+  type LookUpReport,
+  lookUpReport,
+  type ResolvedSource,
+} from "../../../types/index.ts";
+import {
   type BackupSearch,
   containerName,
   mergeAncestors,
@@ -18,7 +27,8 @@ import {
 } from "../../objects/index.ts";
 import type { Resolution } from "../../observe/recovery/source.ts";
 import type { ObservedStandaloneJob } from "../../observe/types.ts";
-import { isTransient, warningOf } from "./phases.ts";
+import { currentJob, hasEnded, type JobRules, syncJob } from "../job.ts";
+import { warningOf } from "./phases.ts";
 
 export interface NoBackup {
   /**
@@ -31,6 +41,8 @@ export interface NoBackup {
   readonly kind: "running" | "retrying" | "failed" | "empty" | "follow";
   /** Without a full stop. */
   readonly message: string;
+  /** For `empty`: why the storage may not be the wanted one. */
+  readonly warning?: string | undefined;
   /** What to do with the Job in order to look again. */
   readonly next?: "create" | "delete" | undefined;
 }
@@ -40,56 +52,66 @@ export type LookUp = Extract<Resolution, { kind: "found" }> | NoBackup;
 /** A Job that has ended without a backup is replaced after this time. */
 const repeatMs = 60_000;
 
+/** An empty result is replaced even before its Job ends, because a backup may have been stored since. */
+const rules: JobRules = {
+  isSpent: (job) =>
+    job.idleMs >= repeatMs && (hasEnded(job) || lookUpReport(job)?.kind === "Empty"),
+};
+
 /** `wanted` is the Job for the present spec. The result of any other Job is ignored. */
 export function lookUp(
   search: BackupSearch,
   wanted: Job,
-  job: ObservedStandaloneJob | undefined,
+  observed: ObservedStandaloneJob | undefined,
 ): LookUp {
-  const { name, annotations } = wanted.metadata;
+  const { name } = wanted.metadata;
   const where = storageUri(search.storage, "");
+  const state = syncJob(wanted, observed, rules);
+  const next = state.kind === "Create" ? "create" : state.kind === "Delete" ? "delete" : undefined;
   const running = {
     kind: "running",
     message: `Job ${name} looks for the backup in ${where}`,
+    next,
   } as const;
-  if (job === undefined) return { ...running, next: "create" };
-  if (job.deleting) return running;
-  if (job.digest !== annotations?.[annotationTemplate]) return { ...running, next: "delete" };
-  const { report, stuck, state } = job;
-  const isOld = job.idleMs >= repeatMs;
-  const next = state !== "running" && isOld ? "delete" : undefined;
+  const job = currentJob(wanted, observed);
+  if (job === undefined) return running;
+  const report = lookUpReport(job);
   const known = report && knownBackup(search, report);
   if (known !== undefined) return known;
-  if (report?.outcome === "Succeeded" && report.manifest !== undefined) {
-    const message = unusableText(search, report.manifest, report.point, wanted);
-    if (message !== undefined) return { kind: "failed", message, next };
-    // With a point, the base says nothing about the time of the restored state.
-    const takenAt = report.point ? undefined : report.manifest.startTime;
-    return {
-      kind: "found",
-      source: sourceOf(search, report.manifest, report.point),
-      takenAt,
-      note: inResourceTerms(report.message),
-      warning: warningOf(report),
-    };
+  switch (report?.kind) {
+    case "Found": {
+      const message = unusableText(search, report, wanted);
+      return message === undefined ? foundIn(search, report) : { kind: "failed", message, next };
+    }
+    case "Empty":
+      if (state.kind === "Delete") return running;
+      return {
+        kind: "empty",
+        message: `NoVerifiedBackup: ${withoutFullStop(report.message)}`,
+        warning: warningOf(report),
+      };
+    case "Follows":
+      return { kind: "follow", message: withoutFullStop(report.message) };
+    case "Failed": {
+      const kind = !hasEnded(job) && isTransient(report) ? "retrying" : "failed";
+      return { kind, message: failureText(report, wanted), next };
+    }
   }
-  if (report?.outcome === "Succeeded" && report.empty === true) {
-    // A backup may have been stored since.
-    if (isOld) return { ...running, next: "delete" };
-    return { kind: "empty", message: `NoVerifiedBackup: ${withoutFullStop(report.message)}` };
-  }
-  if (report?.follows === true) return { kind: "follow", message: withoutFullStop(report.message) };
-  if (report?.outcome === "Failed") {
-    const kind = state === "running" && isTransient(report) ? "retrying" : "failed";
-    return { kind, message: failureText(report, wanted), next };
-  }
-  if (state !== "running") {
-    const why = stuck === undefined ? "" : `: ${stuck}`;
-    return { kind: "failed", message: `Job ${name} ended without a result${why}`, next };
-  }
-  if (stuck === undefined) return running;
-  return { kind: "retrying", message: `Job ${name} cannot search ${where}: ${stuck}` };
+  if (state.kind === "Running") return running;
+  if (state.kind === "Stuck")
+    return { kind: "retrying", message: `Job ${name} cannot search ${where}: ${state.why}` };
+  const why = job.stuck === undefined ? "" : `: ${job.stuck}`;
+  return { kind: "failed", message: `Job ${name} ended without a result${why}`, next };
 }
+
+const foundIn = (search: BackupSearch, report: FoundBackup): LookUp => ({
+  kind: "found",
+  source: sourceOf(search, report),
+  // With a point, the base says nothing about the time of the restored state.
+  takenAt: report.point ? undefined : report.manifest.startTime,
+  note: inResourceTerms(report.message),
+  warning: warningOf(report),
+});
 
 /**
  * The backup that the schedule's status names. It is used unless the storage has newer data: a
@@ -97,14 +119,15 @@ export function lookUp(
  * it needs neither a newer image nor the permission to list, so a search that fails for those
  * reasons is only a warning.
  */
-function knownBackup({ known }: BackupSearch, report: JobReport): LookUp | undefined {
-  if (known === undefined || hasReason(report, "AmbiguousSource")) return undefined;
+function knownBackup({ known }: BackupSearch, report: LookUpReport): LookUp | undefined {
+  if (known === undefined) return undefined;
   const found = { kind: "found", ...known } as const;
-  if (report.outcome === "Succeeded") {
-    const isLater = (report.manifest?.revision ?? 0) > (known.source.revision ?? 0);
+  if (report.kind !== "Failed") {
+    const isLater =
+      report.kind === "Found" && report.manifest.revision > (known.source.revision ?? 0);
     return isLater ? undefined : { ...found, warning: warningOf(report) };
   }
-  if (isTransient(report)) return undefined;
+  if (isTransient(report) || hasReason(report, "AmbiguousSource")) return undefined;
   if (hasReason(report, "NoVerifiedBackup")) return found;
   const needed = neededRelease(report, "search");
   const why = needed ? `the image is too old, and that needs ${needed}` : report.reason;
@@ -117,8 +140,7 @@ function knownBackup({ known }: BackupSearch, report: JobReport): LookUp | undef
  */
 function unusableText(
   { archivedUntil = "", encryption: keys }: BackupSearch,
-  { key, startTime, encryption }: NonNullable<JobReport["manifest"]>,
-  point: JobReport["point"],
+  { manifest: { key, startTime, encryption }, point }: FoundBackup,
   job: Job,
 ): string | undefined {
   if (point === undefined && Date.parse(archivedUntil) > Date.parse(startTime)) {
@@ -133,8 +155,7 @@ const imageOf = ({ spec }: Job): string | undefined =>
 
 function sourceOf(
   { storage, encryption }: BackupSearch,
-  manifest: NonNullable<JobReport["manifest"]>,
-  point: JobReport["point"],
+  { manifest, point }: FoundBackup,
 ): ResolvedSource {
   const { key, sha256, revision, lineage, ancestors = [] } = manifest;
   return {
@@ -151,7 +172,7 @@ function sourceOf(
 
 const withoutFullStop = (text: string): string => text.replace(/\.$/, "");
 
-function failureText(report: JobReport, job: Job): string {
+function failureText(report: JobFailure, job: Job): string {
   const { reason = "Failed", message } = report;
   const needed = neededRelease(report, "search");
   if (needed !== undefined) {

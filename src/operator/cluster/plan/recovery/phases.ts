@@ -7,13 +7,15 @@
  * which labels its backups across restores. Its ancestors are the lineages whose backups it was
  * restored from.
  */
-import { type JobReport, neededRelease } from "../../../../backup/index.ts";
+import { neededRelease } from "../../../../backup/index.ts";
 import { binarySize } from "../../../../lib/text/sizes.ts";
 import {
   enterPhase,
+  type FilledSeed,
   hasReason,
   inResourceTerms,
   isFinal,
+  type JobFailure,
   mergeRestores,
   pastRestore,
   type RestorePhase,
@@ -108,8 +110,9 @@ export function withNote(transition: Transition, note: string | undefined): Tran
   return { ...transition, phases };
 }
 
-export const warningOf = (report: JobReport | undefined): string | undefined =>
-  report?.warning && inResourceTerms(report.warning);
+export const warningOf = (
+  report: { readonly warning?: string | undefined } | undefined,
+): string | undefined => report?.warning && inResourceTerms(report.warning);
 
 /** Adds a warning to a plan that latches a phase: as a note, and as an Event. */
 export function withWarning(plan: Plan, message: string | undefined): Plan {
@@ -163,7 +166,7 @@ export const seedSourceOf = (transition: Transition): SeedSource =>
  */
 export function expectationOf(
   transition: Transition,
-  report: JobReport | undefined,
+  report: FilledSeed | undefined,
 ): Partial<Transition> {
   if (report?.restored === undefined) return {};
   const { revision, clusterID } = report.restored;
@@ -186,12 +189,8 @@ export function inheritedAncestors({ status }: Facts, transition: Transition): L
   return ancestors.length > 0 ? { ancestors } : {};
 }
 
-/** Whether a retry of the failed Job may succeed. */
-export const isTransient = (report: JobReport): boolean =>
-  hasReason(report, "DestinationUnreachable", "DestinationFailed", "Interrupted");
-
 /** The message of a failed restore Job, and how to find the key if that was wrong. */
-export function failureAdvice(report: JobReport, isStandbyWithHistory = false): string {
+export function failureAdvice(report: JobFailure, isStandbyWithHistory = false): string {
   const needed = neededRelease(report, isStandbyWithHistory ? "standbyHistory" : "archive");
   if (needed !== undefined) {
     const upgrade = `set spec.version or spec.image to ${needed}`;

@@ -7,7 +7,7 @@
  */
 
 import { type BackupSizes, sizesOf, volumeSizeFor } from "../../../../backup/index.ts";
-import type { Transition } from "../../../types/index.ts";
+import { filledSeed, type Transition } from "../../../types/index.ts";
 import { quantityBytes, sizeRefusal, sourceDigest, storageSize } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import type { Facts } from "../facts.ts";
@@ -24,7 +24,9 @@ export function restoredSizes(
   if (transition?.restore === undefined || transition.restore.standby !== undefined) return {};
   // A Job for an earlier source may still be there.
   const report =
-    seed?.job?.source === sourceDigest(seedSourceOf(transition)) ? seed?.job?.report : undefined;
+    seed?.job?.source === sourceDigest(seedSourceOf(transition))
+      ? filledSeed(seed?.job)
+      : undefined;
   const { manifest, reached, liveBytes } = report ?? {};
   return {
     ...transition.sizes,

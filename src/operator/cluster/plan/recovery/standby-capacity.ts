@@ -10,7 +10,6 @@
 
 import type { Job, Problem } from "../../../types/index.ts";
 import {
-  annotationTemplate,
   buildRoomJob,
   differsFromMember,
   latchedMemoryRequestMiB,
@@ -19,6 +18,7 @@ import {
   standbySizeRefusal,
 } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts.ts";
+import { hasEnded, isBuiltFrom, type JobRules, type JobState, syncJob } from "../job.ts";
 import { quotaWarningShare } from "../quota.ts";
 import { leastRequestMiB } from "../sizes/headroom.ts";
 import { volumeSize } from "../storage.ts";
@@ -50,8 +50,15 @@ function wantedJob(facts: Facts): Job | undefined {
   return buildRoomJob(facts.cluster, params, facts.context.defaultImage);
 }
 
-const digestIn = (job: Job | undefined): string | undefined =>
-  job?.metadata.annotations?.[annotationTemplate];
+/** A pod that is left would hold the volume, or the member's share of a ResourceQuota. */
+const rules: JobRules = {
+  isSpent: (job) => hasEnded(job) && !job.scheduled,
+  inBackground: true,
+  hasSharedName: true,
+};
+
+const jobState = (facts: Facts): JobState =>
+  syncJob(wantedJob(facts), facts.observed.standby?.roomJob, rules);
 
 /**
  * Whether the standby may be asked to take over. The standby itself checks that its data fits the
@@ -61,21 +68,13 @@ export function hasProvenCapacity(facts: Facts): boolean {
   if (raiseQuota(facts) !== undefined) return false;
   const wanted = wantedJob(facts);
   const job = facts.observed.standby?.roomJob;
-  return wanted === undefined || (job?.scheduled === true && job.digest === digestIn(wanted));
+  return wanted === undefined || (job?.scheduled === true && isBuiltFrom(job, wanted));
 }
 
-/**
- * Deletes the capacity Job once it is outdated, or has ended without being scheduled. A pod that is
- * left would hold the volume, or the member's share of a ResourceQuota.
- */
 export function removeRoomJob(facts: Facts): Plan | undefined {
-  const job = facts.observed.standby?.roomJob;
-  if (job === undefined || job.deleting || !job.controlled) return undefined;
-  const isCurrent = job.digest === digestIn(wantedJob(facts));
-  if (isCurrent && (job.scheduled || job.state === "running")) return undefined;
-  const { name, uid } = job;
-  const step = { kind: "delete", target: "Job", name, uid, inBackground: true } as const;
-  return stepPlan(step, "Standby", `deleting Job ${name}`);
+  const state = jobState(facts);
+  if (state.kind !== "Delete") return undefined;
+  return stepPlan(state.step, "Standby", `deleting Job ${state.job.name}`);
 }
 
 /**
@@ -83,11 +82,13 @@ export function removeRoomJob(facts: Facts): Plan | undefined {
  * the standby's pod is scheduled before that of the Job.
  */
 export function proveCapacity(facts: Facts): Plan | undefined {
-  const { report, roomJob } = facts.observed.standby ?? {};
-  if (!isWaiting(facts) || report === undefined) return undefined;
-  const object = roomJob ? undefined : wantedJob(facts);
+  if (!isWaiting(facts) || facts.observed.standby?.report === undefined) return undefined;
+  const state = jobState(facts);
   const message = "trying whether the first member would get a pod";
-  return raiseQuota(facts) ?? (object && stepPlan({ kind: "create", object }, "Standby", message));
+  return (
+    raiseQuota(facts) ??
+    (state.kind === "Create" ? stepPlan(state.step, "Standby", message) : undefined)
+  );
 }
 
 /**
@@ -113,7 +114,8 @@ function raiseQuota(facts: Facts): Plan | undefined {
 function podObstacle(facts: Facts): string | undefined {
   const job = facts.observed.standby?.roomJob;
   if (job === undefined || job.scheduled || wantedJob(facts) === undefined) return undefined;
-  if (!job.controlled) return `delete Job ${job.name}: this cluster does not control it`;
+  if (jobState(facts).kind === "Foreign")
+    return `delete Job ${job.name}: this cluster does not control it`;
   if (job.stuck === undefined) return undefined;
   return `make room, or change spec.resources or spec.pod: Job ${job.name} cannot schedule the first member's pod beside the standby's (${job.stuck})`;
 }

@@ -14,6 +14,7 @@ import {
   type ClusterStandby,
   commandRemedy,
   consentRemedy,
+  hasSucceeded,
   releaseWith,
   repairRemedy,
   sideOf,
@@ -96,8 +97,7 @@ export function standbyStatus(facts: Facts): ClusterStandby | undefined {
   const { report, reportedAt } = facts.observed.standby ?? {};
   if (report === undefined) {
     const { problem: _p, lagSeconds: _l, source: _s, ...last } = facts.status.standby ?? {};
-    const hasEnded =
-      facts.members.find((it) => it.name === transition.seed)?.job?.report?.outcome === "Succeeded";
+    const hasEnded = hasSucceeded(facts.members.find((it) => it.name === transition.seed)?.job);
     return { ...last, state: hasEnded ? "Promoting" : "Starting" };
   }
   const isWaiting = ["Following", "AwaitingConsent", "AwaitingHandover"].includes(report.state);

@@ -11,7 +11,10 @@
 
 import {
   cancelledMessage,
+  failureOf,
+  filledSeed,
   hasReason,
+  isTransient,
   restoreObstacle,
   type Transition,
 } from "../../../types/index.ts";
@@ -43,7 +46,6 @@ import {
   failureAdvice,
   inheritedAncestors,
   isInProgress,
-  isTransient,
   latchPhase,
   msInPhase,
   reasonOf,
@@ -110,7 +112,7 @@ function prepareIncarnation(facts: Facts, transition: Transition, next: Observed
   const seed = next.members.find((it) => it.name === transition.seed);
   if (transition.phase === "Restoring" && seed?.volume?.initialCluster !== undefined) {
     const message = `${transition.seed} has its data: starting it alone to validate it`;
-    const report = seed.job?.report;
+    const report = filledSeed(seed.job);
     const plan = latchPhase(
       facts,
       transition,
@@ -158,7 +160,7 @@ function reasonToGiveUp(
   seed: ObservedMember | undefined,
 ): string | undefined {
   const job = seed?.volume?.initialCluster === undefined ? seed?.job : undefined;
-  const failure = job?.report?.outcome === "Failed" ? job.report : undefined;
+  const failure = failureOf(job);
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
   if (failure !== undefined && hasReason(failure, "NotEnoughSpace"))
     return `raise spec.storage.size to ${largerSize(facts)} or more: ${failureAdvice(failure)}`;

@@ -7,7 +7,7 @@
  */
 
 import { binarySize } from "../../../../lib/text/sizes.ts";
-import { hasReason } from "../../../types/index.ts";
+import { failureOf, hasReason } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -51,7 +51,7 @@ function sizeForData(facts: Facts): number {
 function sizeForSeed({ status, life, members }: Facts): number {
   if (life.kind !== "Seeding" || status.transition?.restore?.standby !== undefined) return 0;
   const { job, volume } = members.find((it) => it.name === life.seed) ?? {};
-  return volume && hasReason(job?.report, "NotEnoughSpace") ? 2 * quantityBytes(volume.size) : 0;
+  return volume && hasReason(failureOf(job), "NotEnoughSpace") ? 2 * quantityBytes(volume.size) : 0;
 }
 
 /**

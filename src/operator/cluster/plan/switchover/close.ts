@@ -14,20 +14,20 @@
 import {
   type ClusterHandover,
   type EtcdBackupSchedule,
+  failureOf,
+  handoverReport,
   hasOwnData,
   hasReason,
+  hasSucceeded,
   isClosed,
   isHandingOver,
+  type Job,
   lastReopening,
 } from "../../../types/index.ts";
-import {
-  annotationTemplate,
-  buildHandoverJob,
-  handoverCommand,
-  reopeningClaimId,
-} from "../../objects/index.ts";
+import { buildHandoverJob, handoverCommand, reopeningClaimId } from "../../objects/index.ts";
 import type { ObservedStandaloneJob } from "../../observe/types.ts";
-import { deleteStep, type Facts, hasQuorum, stepPlan, waitPlan } from "../facts.ts";
+import { type Facts, hasQuorum, stepPlan, waitPlan } from "../facts.ts";
+import { deleteJobStep, hasEnded, type JobRules, syncJob } from "../job.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
 import { isBeforeSwitch } from "../recovery/phases.ts";
 import type { LatchSet, Plan } from "../types.ts";
@@ -49,8 +49,8 @@ const reasonIn = ({ phase }: Pick<ClusterHandover, "phase">) =>
 function enter(facts: Facts, next: Omit<ClusterHandover, "since">, why: string): Plan {
   const { message: _, ifVoided, ...rest } = next;
   const kept = { ...rest, ...(ifVoided && next.phase === "Reopening" && { ifVoided }) };
-  const hasEnded = next.phase === "Withdrawn" || next.phase === "Failed";
-  const handover = { ...kept, since: facts.context.now, ...(hasEnded && { message: why }) };
+  const isOver = next.phase === "Withdrawn" || next.phase === "Failed";
+  const handover = { ...kept, since: facts.context.now, ...(isOver && { message: why }) };
   const reopenedRevision = lastReopening(facts.cluster);
   const set = {
     handover: { ...handover, ...(reopenedRevision && { reopenedRevision }) },
@@ -179,10 +179,12 @@ export function isVoiding(facts: Facts): boolean {
 function recordVoidingResult(facts: Facts): Plan | undefined {
   const handover = facts.status.handover;
   if (handover === undefined) return undefined;
-  const { report, stuck, idleMs = 0 } = presentJob(facts) ?? {};
-  const result = report?.handover;
+  const job = presentJob(facts);
+  const { stuck, idleMs = 0 } = job ?? {};
+  const report = handoverReport(job);
+  const result = report?.kind === "Ended" ? report.result : undefined;
   const hasTried =
-    (report && !hasReason(report, "Interrupted")) ||
+    (report && !hasReason(failureOf(job), "Interrupted")) ||
     (stuck && idleMs > stuckMsMax) ||
     handoverSchedule(facts) === undefined;
   const isForced = handover.phase === "Reopening" && !handover.ifVoided;
@@ -210,8 +212,8 @@ function recordJobResult(facts: Facts): Plan | undefined {
   const job = presentJob(facts);
   if (handover === undefined || job === undefined) return undefined;
   const { record, logged: statusInJobLog } = facts.observed.handover ?? {};
-  const { report } = job;
-  const result = report?.outcome === "Succeeded" ? report.handover : undefined;
+  const report = handoverReport(job);
+  const result = report?.kind === "Ended" ? report.result : undefined;
   if ((handover.phase === "Closed" || handover.ifVoided) && result?.outcome === "Taken")
     return enter(
       facts,
@@ -232,11 +234,8 @@ function recordJobResult(facts: Facts): Plan | undefined {
     );
   }
   // HandoverUsed: the ID was used, voided or replaced, so the standby can no longer take over.
-  if (
-    handover.phase === "Closed" &&
-    facts.intent.kind === "Pair" &&
-    hasReason(report, "HandoverUsed")
-  )
+  const isUsed = hasReason(failureOf(job), "HandoverUsed");
+  if (handover.phase === "Closed" && facts.intent.kind === "Pair" && isUsed)
     return enter(
       facts,
       { ...handover, phase: "Reopening", ifVoided: true },
@@ -244,7 +243,7 @@ function recordJobResult(facts: Facts): Plan | undefined {
     );
   if (handover.phase !== "Preparing") return undefined;
   if (record !== undefined) {
-    const isOver = report && (report.outcome === "Succeeded" || hasReason(report, "HandoverUsed"));
+    const isOver = report && (report.kind !== "Failed" || isUsed);
     return isOver ? enter(facts, { ...handover, phase: "Failed" }, report.message) : undefined;
   }
   // The members may have been lost just after they closed.
@@ -331,6 +330,26 @@ export function runningHandover(facts: Facts): ClusterHandover | undefined {
 export const mayClose = (facts: Facts): boolean =>
   isMembershipSettled(facts) && facts.status.hibernation === undefined;
 
+const rules: JobRules = {
+  isSpent: (job) => hasEnded(job) && !hasSucceeded(job),
+  hasSharedName: true,
+};
+
+const deletionCauses = {
+  Unwanted: "it is no longer needed",
+  Spent: "it has ended without a result",
+  Outdated: "its settings have changed",
+};
+
+/** Undefined without a schedule, or without the quorum that the command needs. */
+function wantedJob(facts: Facts, handover: ClusterHandover): Job | undefined {
+  const { live, loginVersion } = facts.observed;
+  const schedule = handoverSchedule(facts);
+  if (schedule === undefined || (live === undefined && !isVoiding(facts))) return undefined;
+  const params = { handover, isVoiding: isVoiding(facts), schedule, loginVersion };
+  return buildHandoverJob(facts.cluster, params, facts.context.defaultImage);
+}
+
 function runJob(facts: Facts): Plan | undefined {
   const { job } = facts.observed.handover ?? {};
   const handover = runningHandover(facts);
@@ -338,34 +357,19 @@ function runJob(facts: Facts): Plan | undefined {
   // The members' record keeps that pod from closing the cluster again.
   const isUrgent = handover?.phase === "Reopening" || isVoiding(facts);
   if (isUrgent && job?.controlled && (job.deleting || !presentJob(facts))) {
-    const { name, uid } = job;
-    const step = { kind: "delete", target: "Job", name, uid, inBackground: true } as const;
-    return stepPlan(step, "Reopening", `deleting Job ${name}, to reopen the cluster`);
+    const step = deleteJobStep(job, { inBackground: true });
+    return stepPlan(step, "Reopening", `deleting Job ${job.name}, to reopen the cluster`);
   }
-  if (job !== undefined && (job.deleting || !job.controlled)) return undefined;
-  const remove = ({ name, uid }: ObservedStandaloneJob, why: string): Plan =>
-    stepPlan(deleteStep("Job", name, uid), "CleaningUp", `deleting Job ${name}: ${why}`);
-  if (job && !(handover && presentJob(facts))) return remove(job, "it is no longer needed");
-  const schedule = handoverSchedule(facts);
-  if (handover === undefined || schedule === undefined) return undefined;
-  if (facts.observed.live === undefined && !isVoiding(facts)) return undefined;
-  const params = {
-    handover,
-    isVoiding: isVoiding(facts),
-    schedule,
-    loginVersion: facts.observed.loginVersion,
-  };
-  const object = buildHandoverJob(facts.cluster, params, facts.context.defaultImage);
-  if (job === undefined) {
-    if (handover.phase === "Preparing" && !mayClose(facts) && !isVoiding(facts)) return undefined;
-    return stepPlan(
-      { kind: "create", object },
-      reasonIn(handover),
-      `starting the Job of handover ${handover.id}`,
-    );
+  const isNeeded = handover !== undefined && (job === undefined || presentJob(facts) !== undefined);
+  const wanted = isNeeded ? wantedJob(facts, handover) : undefined;
+  // A Job that runs the right command stays while no other one could take its place.
+  if (isNeeded && wanted === undefined) return undefined;
+  const state = syncJob(wanted, job, rules);
+  if (state.kind === "Delete") {
+    const message = `deleting Job ${state.job.name}: ${deletionCauses[state.cause]}`;
+    return stepPlan(state.step, "CleaningUp", message);
   }
-  if (job.state !== "running" && job.report?.outcome !== "Succeeded")
-    return remove(job, "it has ended without a result");
-  const isCurrent = job.digest === object.metadata.annotations?.[annotationTemplate];
-  return isCurrent ? undefined : remove(job, "its settings have changed");
+  if (state.kind !== "Create" || handover === undefined) return undefined;
+  if (handover.phase === "Preparing" && !mayClose(facts) && !isVoiding(facts)) return undefined;
+  return stepPlan(state.step, reasonIn(handover), `starting the Job of handover ${handover.id}`);
 }

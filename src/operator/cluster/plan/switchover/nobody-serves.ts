@@ -10,6 +10,7 @@ import {
   type Advice,
   advise,
   commandRemedy,
+  filledSeed,
   type Problem,
   repairRemedy,
   sideOf,
@@ -45,7 +46,7 @@ function onSuccessor(facts: Facts): Advice | undefined {
   if (transition?.restore?.standby === undefined || transition.phase !== "Validating")
     return undefined;
   const { job, pod } = facts.members.find((it) => it.name === transition.seed) ?? {};
-  const id = job?.report?.handover?.id;
+  const id = filledSeed(job)?.handover?.id;
   const limitMs = pod?.running ? scaledByQuota(facts.cluster, pauseMsMax) : pauseMsMax;
   if (id === undefined || msInPhase(facts, transition) < limitMs) return undefined;
   return advise`${repairRemedy("RunPod", `get ${transition.seed} to serve`)}, or ${facts.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source: that has closed for handover ${id}, which this cluster has taken`;

@@ -16,10 +16,12 @@ import {
   consentRemedy,
   type EtcdBackupSchedule,
   epochScope,
+  failureOf,
   hasOwnData,
   hasReason,
   isHandedOver,
   type Job,
+  lookUpReport,
   otherSideOf,
   type PairStatus,
   type Problem,
@@ -68,8 +70,8 @@ function askStorage(
 }
 
 function imageAdvice(facts: Facts): string | undefined {
-  const { report } = facts.observed.lookUpJob ?? {};
-  const needed = report && neededRelease(report, "pair");
+  const failure = failureOf(facts.observed.lookUpJob);
+  const needed = failure && neededRelease(failure, "pair");
   return (
     needed &&
     `set spec.version or spec.image to ${needed}: the cluster's image is too old for spec.pair`
@@ -118,7 +120,8 @@ export function pairStart(facts: Facts): Plan | undefined {
   const isRestoring = bootstrapTransition(facts)?.request === bootstrapRequest(restore);
   if (facts.status.pair?.start === "Standby" || isRestoring) return undefined;
   const { job, result } = askStorage(facts, facts.intent, schedule);
-  const { lastTurn } = facts.observed.lookUpJob?.report ?? {};
+  const report = lookUpReport(facts.observed.lookUpJob);
+  const lastTurn = report?.kind === "Failed" ? undefined : report?.lastEpoch;
   // The newest epoch (numbered period of service) in the storage. This side's claim to serve is
   // refused later if another epoch has begun since.
   const seen = lastTurn !== undefined && { lastTurn, scope: epochScope(facts.cluster, schedule) };
@@ -146,18 +149,18 @@ function withStart(plan: Plan, pair: PairStatus): Plan {
 }
 
 function withAdvice(facts: Facts, { kind, message }: NoBackup): Advice {
-  const { report } = facts.observed.lookUpJob ?? {};
+  const failure = failureOf(facts.observed.lookUpJob);
   const other = otherSideOf(facts.cluster);
   const force = facts.intent.advice.toForce;
   if (kind === "running")
     return advise`${message}. If ${other} serves, it waits for that side's base`;
-  if (hasReason(report, "OtherSideSilent"))
+  if (hasReason(failure, "OtherSideSilent"))
     return advise`${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
-  if (hasReason(report, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
+  if (hasReason(failure, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
     return advise`${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
-  if (hasReason(report, "ArtifactMissing"))
+  if (hasReason(failure, "ArtifactMissing"))
     return advise`${message}. To accept that loss, ${force}`;
-  if (!hasReason(report, "SidesDiverged")) return { message };
+  if (!hasReason(failure, "SidesDiverged")) return { message };
   return advise`${message}. If the clients use ${other}, ${facts.intent.advice.toFollow}. Otherwise stop that side, and ${force}`;
 }
 
@@ -198,7 +201,7 @@ export function pairProblem(facts: Facts): Problem | undefined {
     return undefined;
   const other = otherSideOf(facts.cluster);
   // A recovery of the closed members makes a cluster that no handover has ended.
-  if (result.kind === "failed" && hasReason(facts.observed.lookUpJob?.report, "SidesDiverged"))
+  if (result.kind === "failed" && hasReason(failureOf(facts.observed.lookUpJob), "SidesDiverged"))
     return {
       reason: "HandoverBlocked",
       ...advise`${result.message}. If ${other} serves, ${facts.intent.advice.toFollow}`,

@@ -13,6 +13,7 @@ import {
   advise,
   type ClusterHandover,
   consentRemedy,
+  failureOf,
   hasReason,
   isClosed,
   isHandingOver,
@@ -64,13 +65,13 @@ function jobProblem(facts: Facts): string | undefined {
       return undefined;
     return "name a schedule of this cluster in spec.handover.scheduleRef: it must have spec.continuous, and its storage must be the standby's source";
   }
-  const { report, stuck } = job;
+  const failure = failureOf(job);
   // The report of a failed run stays while the next one works.
   if (logged !== undefined) return undefined;
-  if (report?.outcome !== "Failed" || hasReason(report, "Interrupted"))
-    return stuck && `Job ${name}: ${stuck}`;
-  const needed = neededRelease(report, isVoiding(facts) ? "voiding" : "handover");
-  if (needed === undefined) return `Job ${name} has failed and runs again: ${report.message}`;
+  if (failure === undefined || hasReason(failure, "Interrupted"))
+    return job.stuck && `Job ${name}: ${job.stuck}`;
+  const needed = neededRelease(failure, isVoiding(facts) ? "voiding" : "handover");
+  if (needed === undefined) return `Job ${name} has failed and runs again: ${failure.message}`;
   return `set spec.version or spec.image to ${needed}: the cluster's image is too old for a handover`;
 }
 

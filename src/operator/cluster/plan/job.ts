@@ -1,0 +1,78 @@
+/**
+ * The life cycle of a Job that belongs to no member. Callers say which Job they want, and word the
+ * messages. See src/operator/cluster/plan/DESIGN.md#jobs.
+ */
+
+import type { Job } from "../../types/index.ts";
+import { annotationTemplate } from "../objects/index.ts";
+import type { ObservedStandaloneJob } from "../observe/types.ts";
+import type { Step } from "./types.ts";
+
+/** What differs between the kinds of Jobs. */
+export interface JobRules {
+  /** Whether the Job has to make way for another attempt. Default: never. */
+  readonly isSpent?: (job: ObservedStandaloneJob) => boolean;
+  /** The next Job does not wait for this one's pod, which never ends on a dead node. */
+  readonly inBackground?: boolean;
+  /** The Job's name lacks the cluster's UID, so a Job of that name may be another's. */
+  readonly hasSharedName?: boolean;
+}
+
+export type JobState =
+  /** No Job is wanted, and there is none. */
+  | { readonly kind: "Absent" }
+  | { readonly kind: "Create"; readonly step: Step }
+  | {
+      readonly kind: "Delete";
+      readonly cause: "Unwanted" | "Spent" | "Outdated";
+      readonly job: ObservedStandaloneJob;
+      readonly step: Step;
+    }
+  /** Another's Job has the name, or the last one is not gone yet. */
+  | { readonly kind: "Foreign" | "Deleting" }
+  | { readonly kind: "Running" | "Ended"; readonly job: ObservedStandaloneJob }
+  /** Its pod is refused, finds no node, or does not run. */
+  | { readonly kind: "Stuck"; readonly job: ObservedStandaloneJob; readonly why: string };
+
+/** Compares the Job that exists with the one that should. Both have the same name. */
+export function syncJob(
+  wanted: Job | undefined,
+  job: ObservedStandaloneJob | undefined,
+  rules: JobRules = {},
+): JobState {
+  if (job === undefined)
+    return wanted
+      ? { kind: "Create", step: { kind: "create", object: wanted } }
+      : { kind: "Absent" };
+  if (rules.hasSharedName && !job.controlled) return { kind: "Foreign" };
+  if (job.deleting) return { kind: "Deleting" };
+  const deletion = { kind: "Delete", job, step: deleteJobStep(job, rules) } as const;
+  if (wanted === undefined) return { ...deletion, cause: "Unwanted" };
+  if (rules.isSpent?.(job)) return { ...deletion, cause: "Spent" };
+  if (!isBuiltFrom(job, wanted)) return { ...deletion, cause: "Outdated" };
+  if (hasEnded(job)) return { kind: "Ended", job };
+  return job.stuck === undefined
+    ? { kind: "Running", job }
+    : { kind: "Stuck", job, why: job.stuck };
+}
+
+/** The Job, if its report answers what `wanted` asks. Any other Job's report must not be read. */
+export const currentJob = (
+  wanted: Job | undefined,
+  job: ObservedStandaloneJob | undefined,
+): ObservedStandaloneJob | undefined =>
+  wanted && job && !job.deleting && isBuiltFrom(job, wanted) ? job : undefined;
+
+export const jobDigest = ({ metadata }: Job): string | undefined =>
+  metadata.annotations?.[annotationTemplate];
+
+export const isBuiltFrom = (job: ObservedStandaloneJob, wanted: Job): boolean =>
+  job.digest === jobDigest(wanted);
+
+/** Kubernetes will start no further pod. A report can come some seconds earlier. */
+export const hasEnded = ({ state }: ObservedStandaloneJob): boolean => state !== "running";
+
+export const deleteJobStep = (
+  { name, uid }: ObservedStandaloneJob,
+  { inBackground }: JobRules,
+): Step => ({ kind: "delete", target: "Job", name, uid, ...(inBackground && { inBackground }) });

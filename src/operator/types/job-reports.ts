@@ -1,0 +1,193 @@
+/**
+ * Parses a Job's report into a type for the command that the Job has run. `JobReport` is the JSON
+ * that all commands share, and plans read it only through this file. Each parser returns undefined
+ * while the Job has no report.
+ */
+import type {
+  ArchivePoint,
+  ClaimedEpoch,
+  HandoverResult,
+  JobReport,
+  Manifest,
+  NewestEpoch,
+  ReachedPoint,
+} from "../../backup/index.ts";
+import { hasReason } from "./reasons.ts";
+
+type Reporting = { readonly report?: JobReport | undefined } | undefined;
+
+/** Any command can fail. `neededRelease` tells from this whether its image is too old. */
+export interface JobFailure extends Pick<JobReport, "reason" | "message" | "features"> {
+  readonly kind: "Failed";
+}
+
+/** A success without the command's result, as from a release that reports it in another way. */
+interface UnknownResult {
+  readonly kind: "Unknown";
+  readonly message: string;
+}
+
+export function failureOf(job: Reporting): JobFailure | undefined {
+  if (job?.report?.outcome !== "Failed") return undefined;
+  const { reason, message, features } = job.report;
+  return { kind: "Failed", message, ...(reason && { reason }), ...(features && { features }) };
+}
+
+export const hasSucceeded = (job: Reporting): boolean => job?.report?.outcome === "Succeeded";
+
+/** Whether another attempt may succeed. */
+export const isTransient = (failure: JobFailure): boolean =>
+  hasReason(failure, "DestinationUnreachable", "DestinationFailed", "Interrupted");
+
+const successOf = (job: Reporting): JobReport | undefined =>
+  hasSucceeded(job) ? job?.report : undefined;
+
+interface StorageAnswer {
+  readonly message: string;
+  /** Why the result may not be the wanted state. */
+  readonly warning: string | undefined;
+  /** For a side of a pair: the highest epoch in the storage when the Job answered. */
+  readonly lastEpoch: number | undefined;
+}
+
+export interface FoundBackup extends StorageAnswer {
+  readonly kind: "Found";
+  readonly manifest: Manifest;
+  /** Set if the archived log has to be replayed on the backup. */
+  readonly point: ArchivePoint | undefined;
+}
+
+/** Empty: nothing is stored for the cluster. Follows: it is to be the standby of its pair. */
+export type LookUpReport =
+  FoundBackup | (StorageAnswer & { readonly kind: "Empty" | "Follows" | "Unknown" }) | JobFailure;
+
+/** Of `newest`. */
+export function lookUpReport(job: Reporting): LookUpReport | undefined {
+  const report = successOf(job);
+  if (report === undefined) return failureOf(job);
+  const { message, warning, lastTurn, manifest, point } = report;
+  const answer = { message, warning, lastEpoch: lastTurn };
+  if (manifest !== undefined) return { ...answer, kind: "Found", manifest, point };
+  if (report.empty) return { ...answer, kind: "Empty" };
+  return { ...answer, kind: report.follows ? "Follows" : "Unknown" };
+}
+
+export type SearchReport =
+  | {
+      readonly kind: "Found";
+      readonly message: string;
+      readonly earlier: NonNullable<JobReport["earlier"]>;
+    }
+  | { readonly kind: "Nothing"; readonly message: string }
+  | JobFailure;
+
+/** Of `newest --before-lineage`. */
+export function searchReport(job: Reporting): SearchReport | undefined {
+  const report = successOf(job);
+  if (report === undefined) return failureOf(job);
+  const { message, earlier } = report;
+  return earlier ? { kind: "Found", message, earlier } : { kind: "Nothing", message };
+}
+
+export type ClaimReport =
+  | { readonly kind: "Granted"; readonly message: string; readonly claimed: ClaimedEpoch }
+  | {
+      readonly kind: "Refused";
+      readonly message: string;
+      /** The newest epoch, which other members have. */
+      readonly competing: NewestEpoch;
+      /** The epoch that this claim got before that one. */
+      readonly claimed: ClaimedEpoch | undefined;
+    }
+  | UnknownResult
+  | JobFailure;
+
+/** Of `claim`. */
+export function claimReport(job: Reporting): ClaimReport | undefined {
+  if (job?.report === undefined) return undefined;
+  const { message, claimed, rival } = job.report;
+  if (rival !== undefined) return { kind: "Refused", message, competing: rival, claimed };
+  if (claimed !== undefined) return { kind: "Granted", message, claimed };
+  return failureOf(job) ?? { kind: "Unknown", message };
+}
+
+/** The epoch that the storage gave to the claim, even if other members have overtaken it since. */
+export const claimedEpoch = (report: ClaimReport | undefined): ClaimedEpoch | undefined =>
+  report?.kind === "Granted" || report?.kind === "Refused" ? report.claimed : undefined;
+
+export type HandoverReport =
+  | { readonly kind: "Ended"; readonly message: string; readonly result: HandoverResult }
+  | UnknownResult
+  | JobFailure;
+
+/** Of `hand-over` and `reopen`. */
+export function handoverReport(job: Reporting): HandoverReport | undefined {
+  const report = successOf(job);
+  if (report === undefined) return failureOf(job);
+  const { message, handover: result } = report;
+  return result ? { kind: "Ended", message, result } : { kind: "Unknown", message };
+}
+
+/** What a seed's volume was filled with. */
+export interface FilledSeed
+  extends Pick<JobReport, "restored" | "liveBytes" | "warning" | "features"> {
+  /** Absent for a file without a manifest. */
+  readonly manifest?: Manifest;
+  /** Set if the archived log was replayed. */
+  readonly reached?: ReachedPoint;
+  /** Set if a standby has taken over. */
+  readonly handover?: HandoverResult;
+  /** Set if a standby has claimed its pair's epoch. */
+  readonly claimed?: ClaimedEpoch;
+}
+
+/** Of `restore` and `standby`. Undefined after a failure too, which `failureOf` reads. */
+export const filledSeed = (job: Reporting): FilledSeed | undefined => successOf(job);
+
+interface SavedBackup {
+  readonly manifest: Manifest;
+  readonly uri: string | undefined;
+}
+
+export interface SaveSuccess {
+  readonly kind: "Succeeded";
+  /** Absent if the report names no backup. */
+  readonly saved: SavedBackup | undefined;
+  readonly warning: string | undefined;
+  /** Why retention did not finish. */
+  readonly retentionProblem: string | undefined;
+}
+
+export interface SaveFailure extends JobFailure {
+  /** Set if the backup was stored, and a later step has failed. */
+  readonly saved: SavedBackup | undefined;
+}
+
+/** Of `save`. */
+export function saveReport(job: Reporting): SaveSuccess | SaveFailure | undefined {
+  if (job?.report === undefined) return undefined;
+  const { manifest, uri, warning, pruned } = job.report;
+  const saved = manifest && { manifest, uri };
+  const failure = failureOf(job);
+  if (failure !== undefined) return { ...failure, saved };
+  return { kind: "Succeeded", saved, warning, retentionProblem: pruned?.problem };
+}
+
+interface CopyReport {
+  readonly message: string;
+  readonly retentionProblem: string | undefined;
+  /** Why a restore from the second storage would refuse, or miss the newest backup. */
+  readonly restoreProblem: string | undefined;
+}
+
+/** Of `copy`. */
+export function copyReport(job: Reporting): CopyReport | undefined {
+  if (job?.report === undefined) return undefined;
+  const { message, pruned, outlook, warning } = job.report;
+  // Unverified copies are the user's choice by spec.verify, so only the message names those.
+  const restoreProblem = outlook === "Other" ? warning : undefined;
+  return { message, retentionProblem: pruned?.problem, restoreProblem };
+}
+
+/** Of `verify`. A run that finds damage fails, and has these counts all the same. */
+export const verifiedCounts = (job: Reporting): JobReport["checked"] => job?.report?.checked;
