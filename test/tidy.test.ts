@@ -254,18 +254,33 @@ const layersByFolder = {
     ["offline", "peer-routes.ts"],
     ["index.ts"],
   ],
+  "operator/cluster/plan": [
+    ["types.ts", "intent"],
+    ["facts"],
+    ["job.ts", "apply.ts", "pod-spec.ts", "pod-waits.ts", "update"],
+    ["spec.ts", "services.ts", "seed", "tls"],
+    ["access.ts", "members"],
+    ["sizes", "import"],
+    ["pair"],
+    ["base.ts", "empty-start", "forming"],
+    ["recovery"],
+    ["status"],
+    ["plan.ts"],
+    ["index.ts"],
+  ],
 };
 
 for (const [folder, layers] of Object.entries(layersByFolder)) {
   test(`the parts of ${folder} import only the layers below them`, () => {
-    const partOf = (file: string): string => file.split("/")[2] ?? "";
+    const partOf = (file: string): string =>
+      file.slice(`src/${folder}/`.length).split("/")[0] ?? "";
     const layerOf = (file: string): number =>
       layers.findIndex((layer) => layer.includes(partOf(file)));
     const isUpward = (file: string, target: string): boolean =>
       layerOf(target) >= Math.max(0, layerOf(file)) && partOf(target) !== partOf(file);
     none(
       sources
-        .filter(({ file }) => folderOf(file) === folder)
+        .filter(({ file }) => file.startsWith(`src/${folder}/`))
         .flatMap(({ file, imports }) =>
           imports
             .filter(({ target }) => target.startsWith(`src/${folder}/`) && isUpward(file, target))

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
-import { isOpen } from "../../src/operator/cluster/plan/update/maintenance-windows.ts";
+import { isOpen } from "../../src/operator/cluster/plan/facts/maintenance-windows.ts";
 import {
   conditionOf,
   type EtcdClusterSpec,

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { stopPlan, waitPlan } from "../../src/operator/cluster/plan/facts.ts";
+import { stopPlan, waitPlan } from "../../src/operator/cluster/plan/facts/facts.ts";
 import {
   conditionOf,
   type EtcdBackup,

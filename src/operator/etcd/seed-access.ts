@@ -2,7 +2,7 @@
  * Makes sure that the operator can log in to a restored cluster, whose backup may have other
  * passwords. It works on the seed, which is the first member. The restore Job has already changed
  * the users offline, unless its image was too old. See
- * src/operator/cluster/plan/recovery/DESIGN.md#access-after-a-restore.
+ * src/operator/cluster/plan/seed/DESIGN.md#access-after-a-restore.
  */
 import { randomBytes } from "node:crypto";
 import type { WantedAccess } from "../../backup/index.ts";

@@ -1,6 +1,6 @@
 /**
  * Reads the fields of an EtcdCluster for a switchover. See
- * src/operator/cluster/plan/switchover/DESIGN.md#handovers.
+ * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  *
  * In a handover, a cluster closes: its members refuse all clients. It then archives its last write,
  * and one standby takes over without a loss. To void a handover is to record in the storage that no

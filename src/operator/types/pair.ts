@@ -1,7 +1,7 @@
 /**
  * A pair is two clusters, its sides, of which one serves while the other is its standby. Before a
  * side serves, it claims the next epoch, a number like a Raft term, in their shared backup storage.
- * Stored fields call an epoch a turn. See src/operator/cluster/plan/switchover/DESIGN.md#pairs.
+ * Stored fields call an epoch a turn. See src/operator/cluster/plan/pair/DESIGN.md#pairs.
  */
 
 import type { KubeObject } from "../runtime/objects.ts";

@@ -4,7 +4,7 @@
  * spec.pair only says which of two clusters should serve. Before it existed, users asked for each
  * step by a field: spec.handover closes or reopens a cluster, and bootstrap.restore.standby.promote
  * starts a standby. Scripts and older plugins still set those. See
- * src/operator/cluster/plan/switchover/DESIGN.md#pairs.
+ * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  */
 import type { EtcdCluster } from "./cluster.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { saveCommand } from "../../../src/operator/backup/objects/jobs.ts";
-import { keptVolumesMax } from "../../../src/operator/cluster/plan/loss.ts";
+import { keptVolumesMax } from "../../../src/operator/cluster/plan/facts/loss.ts";
 import { sickVolumesMax } from "../../../src/operator/cluster/plan/members/sick.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import { harm, votersOf } from "../losses.ts";

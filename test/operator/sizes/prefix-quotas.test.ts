@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lossOf } from "../../../src/operator/cluster/plan/loss.ts";
+import { lossOf } from "../../../src/operator/cluster/plan/facts/loss.ts";
 import { harm, votersOf } from "../losses.ts";
 import { requestNamed } from "../restores.ts";
 import { changes, formed, told } from "../retire/rig.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides whether data fits a cluster, and names the sizes to set. See
- * src/operator/cluster/plan/recovery/DESIGN.md#the-size-of-a-restore.
+ * src/operator/cluster/plan/seed/DESIGN.md#the-size-of-a-restore.
  *
  * "Quota" is --quota-backend-bytes. By default the operator derives it from the volume size. The
  * source is the cluster whose backup or archive is loaded.

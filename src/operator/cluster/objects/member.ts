@@ -115,7 +115,7 @@ export function buildVolume(cluster: EtcdCluster, params: VolumeParams): Volume 
 
 /**
  * A member's command line. It can never form a new cluster. See
- * src/operator/cluster/plan/members/DESIGN.md#forming-a-cluster.
+ * src/operator/cluster/plan/forming/DESIGN.md#forming-a-cluster.
  */
 export function memberArgs(
   cluster: EtcdCluster,

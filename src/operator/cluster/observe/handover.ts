@@ -1,6 +1,6 @@
 /**
  * Reads what handovers and demotions need. See
- * src/operator/cluster/plan/switchover/DESIGN.md#handovers.
+ * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  *
  * A handover closes a cluster to clients, so that its standby can take over without losing a write.
  * A demotion turns a cluster that has served into a standby. The members' "record" is the state of

@@ -5,14 +5,9 @@
  * `observed.denied` has the members' error text in that case.
  */
 
-import { type Facts, stopPlan, waitPlan } from "./facts.ts";
-import { seedDenial } from "./recovery/seed-access.ts";
-import { lacksCertificate } from "./tls/certificates.ts";
+import { type Facts, stopPlan, waitPlan } from "./facts/facts.ts";
+import { seedDenial } from "./seed/seed-access.ts";
 import type { Plan, Stop } from "./types.ts";
-
-/** Whether the operator lacks valid credentials. Status then keeps the last known values. */
-export const lacksAccess = (facts: Facts): boolean =>
-  lacksCertificate(facts) || facts.observed.denied !== undefined;
 
 /**
  * Stops the plan if the members reject the operator. No later stage can decide without a member

@@ -1,7 +1,7 @@
 /** Plans the server-side apply of a Service, a budget or a Certificate. */
 
 import type { KubeObject, Problem } from "../../types/index.ts";
-import { type Facts, stepPlan } from "./facts.ts";
+import { type Facts, stepPlan } from "./facts/facts.ts";
 import type { Plan, PlanReason } from "./types.ts";
 
 /** Such as "Service a-peer". */

@@ -10,9 +10,9 @@ import {
 } from "../objects/index.ts";
 import type { ObservedMember } from "../observe/types.ts";
 import { applyPlan } from "./apply.ts";
-import { type Facts, stepPlan, stopPlan } from "./facts.ts";
+import { type Facts, stepPlan, stopPlan } from "./facts/facts.ts";
+import { mayHaveMissedClose } from "./pair/close.ts";
 import { clientServices } from "./services.ts";
-import { mayHaveMissedClose } from "./switchover/close.ts";
 import { ownSecrets } from "./tls/certificates.ts";
 import type { Plan } from "./types.ts";
 

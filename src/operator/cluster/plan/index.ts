@@ -1,11 +1,11 @@
 /** Computes a cluster's next step and its status from an observation. Pure. */
 
 export { objectText } from "./apply.ts";
-export { stepFailure } from "./degraded.ts";
-export { isFitToLead } from "./facts.ts";
+export { stepFailure } from "./facts/degraded.ts";
+export { isFitToLead } from "./facts/facts.ts";
 export { plan } from "./plan.ts";
-export { lookUp } from "./recovery/look-up.ts";
-export { buildStatus } from "./status.ts";
+export { lookUp } from "./seed/look-up.ts";
+export { buildStatus } from "./status/status.ts";
 export type {
   LatchSet,
   Plan,

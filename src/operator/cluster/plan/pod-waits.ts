@@ -16,8 +16,8 @@ import {
 } from "../../types/index.ts";
 import { restoreResourcesAdvice, seedJobName } from "../objects/index.ts";
 import type { ObservedJob, ObservedMember } from "../observe/types.ts";
-import { type Facts, isRemoved } from "./facts.ts";
-import { goneNodeText } from "./loss.ts";
+import { type Facts, isRemoved } from "./facts/facts.ts";
+import { goneNodeText } from "./facts/loss.ts";
 import type { Diagnosis } from "./types.ts";
 
 const freeCapacity = repairRemedy("RunPod", "make room on a node");

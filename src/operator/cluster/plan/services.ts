@@ -28,7 +28,7 @@ import {
   surplusMemberServices,
 } from "../objects/index.ts";
 import { applyPlan } from "./apply.ts";
-import { deleteStep, type Facts, isHealthy, stepPlan } from "./facts.ts";
+import { deleteStep, type Facts, isHealthy, stepPlan } from "./facts/facts.ts";
 import type { Plan } from "./types.ts";
 
 const reason = "ApplyingObjects";

@@ -1,7 +1,7 @@
 /** Validates the spec again, because the installed CRD may be old or may have skipped a rule. */
 
 import { extraArgProblem, tlsOf } from "../objects/index.ts";
-import { type Facts, stepPlan, stopPlan } from "./facts.ts";
+import { type Facts, stepPlan, stopPlan } from "./facts/facts.ts";
 import { podSpecProblem } from "./pod-spec.ts";
 import type { Plan } from "./types.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Builds the Job that claims a pair's epoch. See src/operator/cluster/plan/epochs/DESIGN.md#claims.
+ * Builds the Job that claims a pair's epoch. See src/operator/cluster/plan/pair/DESIGN.md#claims.
  *
  * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
  * in which one side serves. A side claims it by writing an object to the backup storage. Members

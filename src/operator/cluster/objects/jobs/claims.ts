@@ -1,6 +1,6 @@
 /**
  * Names the claims of a pair's epochs, and passes them to pods. See
- * src/operator/cluster/plan/epochs/DESIGN.md#claims.
+ * src/operator/cluster/plan/pair/DESIGN.md#claims.
  *
  * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
  * in which one side serves. A side claims it by writing an object to the backup storage. A claim

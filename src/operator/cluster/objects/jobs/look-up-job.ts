@@ -1,6 +1,6 @@
 /**
  * Builds the Job that finds a backup in a storage, which the operator cannot read itself. See
- * src/operator/cluster/plan/recovery/DESIGN.md#lookups.
+ * src/operator/cluster/plan/seed/DESIGN.md#lookups.
  */
 
 import {

@@ -1,6 +1,6 @@
 /**
  * Builds the Job that fills a seed's volume. Only this Job can form a cluster. See
- * src/operator/cluster/plan/members/DESIGN.md#forming-a-cluster.
+ * src/operator/cluster/plan/forming/DESIGN.md#forming-a-cluster.
  *
  * The seed is the first member, which the others join. A standby is a cluster without members,
  * whose Job replays another cluster's archived log. That Job is this one: it runs until the standby

@@ -21,8 +21,8 @@ import {
   sideOf,
 } from "../../../types/index.ts";
 import { storageUri } from "../../objects/index.ts";
-import { competingEpoch } from "../epochs/lost.ts";
-import type { Facts } from "../facts.ts";
+import type { Facts } from "../facts/facts.ts";
+import { competingEpoch } from "../pair/lost.ts";
 import { foldersToSearch, type SearchedFolder } from "./record.ts";
 import { lastSearch } from "./search.ts";
 

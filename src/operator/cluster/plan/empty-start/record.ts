@@ -13,8 +13,8 @@ import {
   type RestoreSettings,
   sideOf,
 } from "../../../types/index.ts";
-import { storageUri } from "../../objects/index.ts";
-import type { Facts } from "../facts.ts";
+import type { Facts } from "../facts/facts.ts";
+import { folderName } from "../seed/source.ts";
 
 /** The folder of one cluster name, and the settings with which a restore reads it. */
 export interface SearchedFolder {
@@ -25,24 +25,6 @@ export interface SearchedFolder {
   readonly settings: Pick<RestoreSettings, "encryption" | "job">;
   readonly schedule?: string;
 }
-
-/** Includes the endpoint, because two servers may have buckets with the same name. */
-function folderName(storage: BackupDestination, cluster: string): string {
-  const { endpoint } = storage.s3 ?? storage.gcs ?? storage.azure ?? {};
-  return storageUri(storage, cluster) + (endpoint ? ` at ${endpoint}` : "");
-}
-
-/**
- * The value for status.emptyStart, when the search for a backup has found nothing in this storage.
- */
-export const emptyStartIn = (
-  facts: Facts,
-  storage: BackupDestination,
-  cluster = sideOf(facts.cluster),
-): EmptyStart => ({
-  time: facts.context.now,
-  lookedIn: folderName(storage, cluster),
-});
 
 /**
  * For status.emptyStart. The record ends once the cluster has restored another cluster's data,

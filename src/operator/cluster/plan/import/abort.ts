@@ -15,7 +15,7 @@ import {
   isOldHealthy,
   staysDown,
   stepPlan,
-} from "../facts.ts";
+} from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { awaitAction, scaleAction, selectAction } from "./actions.ts";
 import { awaitHealth, moveLeaderTo, oldInOrder, ordinalOf, waitOrReport } from "./old-members.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { ImportAction, Selector } from "../../../types/index.ts";
-import { type Facts, waitPlan } from "../facts.ts";
+import { type Facts, waitPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { requestedImport } from "./phases.ts";
 

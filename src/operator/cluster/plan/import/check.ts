@@ -8,8 +8,8 @@
 
 import { droppedAdvice, failureOf } from "../../../types/index.ts";
 import { buildPeerCheck, hasTls, peerHostname, tlsOf } from "../../objects/index.ts";
-import { problemOfLastAttempt } from "../degraded.ts";
-import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { problemOfLastAttempt } from "../facts/degraded.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import { currentJob, type JobRules, syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
 import { awaitRollout } from "./old-members.ts";

@@ -10,8 +10,8 @@
 import { optionsOf } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts.ts";
-import { exitJoin, lossOf } from "../loss.ts";
+import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts/facts.ts";
+import { exitJoin, lossOf } from "../facts/loss.ts";
 import { advanceLearner, awaitThird } from "../members/join.ts";
 import type { Plan } from "../types.ts";
 import { rollPod } from "../update/template.ts";

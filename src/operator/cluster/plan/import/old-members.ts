@@ -8,7 +8,14 @@
 import { hostOf } from "../../../etcd/index.ts";
 import { importFinalizer } from "../../../types/index.ts";
 import type { OldMember } from "../../observe/types.ts";
-import { type Facts, isHealthy, isOldHealthy, msSince, stepPlan, waitPlan } from "../facts.ts";
+import {
+  type Facts,
+  isHealthy,
+  isOldHealthy,
+  msSince,
+  stepPlan,
+  waitPlan,
+} from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { scaleAction } from "./actions.ts";
 import { blocked, reason, requestedImport } from "./phases.ts";

@@ -14,7 +14,7 @@ import {
   importFinalizer,
   sharesMembersWithEtcd,
 } from "../../../types/index.ts";
-import { type Facts, stepPlan, stopPlan } from "../facts.ts";
+import { type Facts, stepPlan, stopPlan } from "../facts/facts.ts";
 import type { LatchSet, Plan } from "../types.ts";
 
 export const reason = "Importing";

@@ -21,9 +21,9 @@ import {
   tlsOf,
 } from "../../objects/index.ts";
 import type { ObservedImport } from "../../observe/types.ts";
-import { type Facts, isOldHealthy } from "../facts.ts";
+import { secretOf } from "../facts/credentials.ts";
+import { type Facts, isOldHealthy } from "../facts/facts.ts";
 import { wrongCertificate } from "../tls/checks.ts";
-import { secretOf } from "../tls/secrets.ts";
 import { endpointErrors, loginAdvice, ordinalOf } from "./old-members.ts";
 import { requestedImport } from "./phases.ts";
 

@@ -8,7 +8,7 @@
 
 import { filledSeed } from "../../../types/index.ts";
 import { revisionBump, type SeedSource } from "../../objects/index.ts";
-import type { Facts } from "../facts.ts";
+import type { Facts } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { latchImport, requestedImport } from "./phases.ts";
 

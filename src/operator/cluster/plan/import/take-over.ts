@@ -16,7 +16,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { aliasSelector, labelServes } from "../../objects/index.ts";
 import type { OldMember } from "../../observe/types.ts";
-import { type Facts, isFitToLead, isOldHealthy, stepPlan, waitPlan } from "../facts.ts";
+import { type Facts, isFitToLead, isOldHealthy, stepPlan, waitPlan } from "../facts/facts.ts";
 import { planRemoval } from "../members/leave.ts";
 import { lostVoter } from "../members/replace.ts";
 import { scaleUp } from "../members/scale.ts";

@@ -7,7 +7,7 @@
 import { type Problem, standstillMs } from "../../../types/index.ts";
 import { scaledByQuota } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isHealthy, msSince } from "../facts.ts";
+import { type Facts, isHealthy, msSince } from "../facts/facts.ts";
 
 /**
  * A member that trails the leader by more is behind. `seconds` applies if the rate of writes is

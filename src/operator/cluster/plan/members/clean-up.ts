@@ -15,8 +15,8 @@ import {
   stepPlan,
   stopPlan,
   waitPlan,
-} from "../facts.ts";
-import { isOnDeadNode } from "../loss.ts";
+} from "../facts/facts.ts";
+import { isOnDeadNode } from "../facts/loss.ts";
 import type { Plan } from "../types.ts";
 
 /**

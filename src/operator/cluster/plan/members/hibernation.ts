@@ -24,9 +24,9 @@ import {
   stopPlan,
   waitPlan,
   withProgress,
-} from "../facts.ts";
-import { isOnDeadNode, type Loss, volumeLoss } from "../loss.ts";
-import { isInProgress } from "../recovery/phases.ts";
+} from "../facts/facts.ts";
+import { isOnDeadNode, type Loss, volumeLoss } from "../facts/loss.ts";
+import { isInProgress } from "../facts/phases.ts";
 import { surplusProblem, surplusServices } from "../services.ts";
 import type { Plan, PlanReason } from "../types.ts";
 import { createMissingStatefulSets, retemplateBroken } from "../update/template.ts";

@@ -23,8 +23,8 @@ import {
   waitPlan,
   withProgress,
   withStuckPod,
-} from "../facts.ts";
-import { exitJoin, lossOf, volumeLoss } from "../loss.ts";
+} from "../facts/facts.ts";
+import { exitJoin, lossOf, volumeLoss } from "../facts/loss.ts";
 import type { LatchSet, Plan } from "../types.ts";
 import { isOutdated, joiningSize } from "./other-storage.ts";
 import { isDueAsSick, symptomOf } from "./sick.ts";

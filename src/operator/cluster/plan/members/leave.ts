@@ -25,8 +25,8 @@ import {
   staysUntilReplaced,
   stepPlan,
   waitPlan,
-} from "../facts.ts";
-import { isForSicknessOrStorage } from "../loss.ts";
+} from "../facts/facts.ts";
+import { isForSicknessOrStorage } from "../facts/loss.ts";
 import type { LatchSet, Plan } from "../types.ts";
 import { transferLeadership } from "../update/template.ts";
 import { lowerQuota } from "./other-storage.ts";

@@ -15,8 +15,8 @@ import {
   wantedQuotaBytes,
 } from "../../objects/index.ts";
 import type { ObservedMember, ObservedVolume } from "../../observe/types.ts";
-import { type Facts, isRemoved } from "../facts.ts";
-import { quotaWarningShare, usedBytes } from "../quota.ts";
+import { type Facts, isRemoved } from "../facts/facts.ts";
+import { quotaWarningShare, usedBytes } from "../facts/quota.ts";
 import type { LatchSet } from "../types.ts";
 
 /** The log and the engine's files need space even without data. */

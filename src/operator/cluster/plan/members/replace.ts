@@ -9,8 +9,8 @@
 import { timeText } from "../../../runtime/index.ts";
 import { advise, editRemedy, type Problem, repairRemedy } from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
-import { areOthersHealthy, type Facts, isHealthy } from "../facts.ts";
-import { graceMs, keptVolumesMax, type Loss, lossOf } from "../loss.ts";
+import { areOthersHealthy, type Facts, isHealthy } from "../facts/facts.ts";
+import { graceMs, keptVolumesMax, type Loss, lossOf } from "../facts/loss.ts";
 import type { Diagnosis } from "../types.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
 import { removalWaitsFor } from "./leave.ts";

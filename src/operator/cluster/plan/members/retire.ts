@@ -10,9 +10,9 @@
 import { isHandingOver } from "../../../types/index.ts";
 import { causeSick, causeStorage } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isHealthy } from "../facts.ts";
-import { isForSicknessOrStorage, lossOf } from "../loss.ts";
-import { isInProgress } from "../recovery/phases.ts";
+import { type Facts, isHealthy } from "../facts/facts.ts";
+import { isForSicknessOrStorage, lossOf } from "../facts/loss.ts";
+import { isInProgress } from "../facts/phases.ts";
 import { isRolledOut } from "../update/rollout.ts";
 import { isMembershipSettled } from "./hibernation.ts";
 import type { Nominee } from "./leave.ts";

@@ -2,7 +2,14 @@
 
 import { deletesVolumes, quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isHealthy, staysDown, stepPlan, volumeStep, waitPlan } from "../facts.ts";
+import {
+  type Facts,
+  isHealthy,
+  staysDown,
+  stepPlan,
+  volumeStep,
+  waitPlan,
+} from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { surplus } from "../update/rollout.ts";
 import { update } from "../update/template.ts";

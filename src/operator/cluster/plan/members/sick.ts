@@ -10,8 +10,8 @@ import { timeText } from "../../../runtime/index.ts";
 import { droppedAdvice, type MemberStatus, sharesMembersWithEtcd } from "../../../types/index.ts";
 import { causeSick, labelDetached, labelLost } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { areOthersHealthy, type Facts, isHealthy, msSince } from "../facts.ts";
-import { graceMs } from "../loss.ts";
+import { areOthersHealthy, type Facts, isHealthy, msSince } from "../facts/facts.ts";
+import { graceMs } from "../facts/loss.ts";
 import type { Diagnosis } from "../types.ts";
 
 /**

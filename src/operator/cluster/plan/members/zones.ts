@@ -12,7 +12,7 @@ import {
 } from "../../../types/index.ts";
 import { quorum } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isFitToLead, msSince, stepPlan } from "../facts.ts";
+import { type Facts, isFitToLead, isInPreferredZone, msSince, stepPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { isBehind } from "./behind.ts";
 
@@ -23,10 +23,6 @@ const stableMs = 10_000;
  * zone, and the three elections that undid them.
  */
 const flapping = { elections: 6, withinMs: 900_000 };
-
-export const isInPreferredZone = (facts: Facts, { name }: ObservedMember): boolean =>
-  facts.cluster.spec.preferredLeaderZone !== undefined &&
-  facts.observed.nodes?.zones.get(name) === facts.cluster.spec.preferredLeaderZone;
 
 /** Moves the leadership to a member in spec.preferredLeaderZone. Needs a live member list. */
 export function returnLeader(facts: Facts): Plan | undefined {

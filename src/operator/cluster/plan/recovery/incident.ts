@@ -23,8 +23,6 @@ import {
 } from "../../../types/index.ts";
 import { quorum, scaledByQuota } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { mayOvertake } from "../epochs/claims.ts";
-import { competingEpoch, lostEpochProblem } from "../epochs/lost.ts";
 import {
   type Facts,
   hasQuorum,
@@ -32,14 +30,16 @@ import {
   msSince,
   statusShowsQuorum,
   stepPlan,
-} from "../facts.ts";
-import { destructionOf, goneNodeText, volumeLoss } from "../loss.ts";
-import { fullVolumes } from "../storage.ts";
+} from "../facts/facts.ts";
+import { destructionOf, goneNodeText, volumeLoss } from "../facts/loss.ts";
+import { isBeforeSwitch, isInProgress, msInPhase } from "../facts/phases.ts";
+import { mayOvertake } from "../pair/claims.ts";
+import { competingEpoch, lostEpochProblem } from "../pair/lost.ts";
+import { fullVolumes } from "../sizes/storage.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplateAdvice } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
 import { promoteInstead, withoutVolumes } from "./no-volume.ts";
-import { isBeforeSwitch, isInProgress, msInPhase } from "./phases.ts";
 
 export type IncidentMember = Incident["members"][number];
 

@@ -8,7 +8,7 @@
 import { filledSeed, type LogFigures, type Transition } from "../../../types/index.ts";
 import { labelDetached, revisionBump } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import type { Facts } from "../facts.ts";
+import type { Facts } from "../facts/facts.ts";
 
 /** Picks the log fields of a record. Empty unless it has both term and index. */
 export function logFigures(from: LogFigures | undefined): LogFigures {

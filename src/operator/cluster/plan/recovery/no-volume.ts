@@ -19,9 +19,9 @@ import {
   restoreObstacle,
   sideOf,
 } from "../../../types/index.ts";
-import { epochSchedule, reportedCompetingEpoch } from "../epochs/claims.ts";
-import type { Facts } from "../facts.ts";
-import { isVoiding, presentJob } from "../switchover/close.ts";
+import type { Facts } from "../facts/facts.ts";
+import { epochSchedule, reportedCompetingEpoch } from "../pair/claims.ts";
+import { isVoiding, presentJob } from "../pair/close.ts";
 
 const unsavedWrites = "the writes that no backup has";
 

@@ -21,8 +21,16 @@ import {
 } from "../../../types/index.ts";
 import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
-import { deleteStep, type Facts, isBriefOutage, isHealthy, stepPlan, waitPlan } from "../facts.ts";
-import { goneNodeText } from "../loss.ts";
+import {
+  deleteStep,
+  type Facts,
+  isBriefOutage,
+  isHealthy,
+  stepPlan,
+  waitPlan,
+} from "../facts/facts.ts";
+import { goneNodeText } from "../facts/loss.ts";
+import { isBeforeSwitch, latchPhase } from "../facts/phases.ts";
 import type { Plan } from "../types.ts";
 import {
   compareLogs,
@@ -34,7 +42,6 @@ import {
   openOrCloseIncident,
   recoveryObstacle,
 } from "./incident.ts";
-import { isBeforeSwitch, latchPhase } from "./phases.ts";
 
 const reason = "Recovering";
 

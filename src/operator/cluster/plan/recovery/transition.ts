@@ -26,8 +26,7 @@ import {
   sourceDigest,
 } from "../../objects/index.ts";
 import type { ObservedIncarnation, ObservedMember } from "../../observe/types.ts";
-import { lastFailure } from "../degraded.ts";
-import { onceClaimed } from "../epochs/gate.ts";
+import { lastFailure } from "../facts/degraded.ts";
 import {
   deleteStep,
   deleteVolumeStep,
@@ -35,10 +34,7 @@ import {
   stepPlan,
   volumeStep,
   waitPlan,
-} from "../facts.ts";
-import { bringUpSeed, type NewIncarnation } from "../members/bootstrap.ts";
-import type { Plan } from "../types.ts";
-import { replacedDataNote } from "./log-figures.ts";
+} from "../facts/facts.ts";
 import {
   beginTransition,
   completePhase,
@@ -54,9 +50,13 @@ import {
   warningOf,
   withNote,
   withWarning,
-} from "./phases.ts";
-import { largerSize, refusedSize } from "./restore-size.ts";
-import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "./seed-access.ts";
+} from "../facts/phases.ts";
+import { bringUpSeed, type NewIncarnation } from "../forming/bootstrap.ts";
+import { onceClaimed } from "../pair/gate.ts";
+import { largerSize, refusedSize } from "../seed/restore-size.ts";
+import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "../seed/seed-access.ts";
+import type { Plan } from "../types.ts";
+import { replacedDataNote } from "./log-figures.ts";
 
 /**
  * A restore fails if its pod or Job is stuck for this long. The serving members are not affected.

@@ -15,11 +15,11 @@ import {
   quotasPerVolume,
   wantedQuotaBytes,
 } from "../../objects/index.ts";
-import { type Facts, stepPlan } from "../facts.ts";
+import { type Facts, stepPlan } from "../facts/facts.ts";
+import { quotaWarningShare, usedBytes } from "../facts/quota.ts";
 import { oversized } from "../members/other-storage.ts";
-import { quotaWarningShare, usedBytes } from "../quota.ts";
-import { growthRefusal, volumeSize, volumesOf } from "../storage.ts";
 import type { Plan } from "../types.ts";
+import { growthRefusal, volumeSize, volumesOf } from "./storage.ts";
 
 /**
  * The volumes grow once the data fills this share of the quota. The rest has to last through the

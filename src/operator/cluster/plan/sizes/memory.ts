@@ -25,12 +25,12 @@ import {
   isRemoved,
   msSince,
   stepPlan,
-} from "../facts.ts";
+} from "../facts/facts.ts";
+import { leastRequestMiB, requestObstacle } from "../facts/headroom.ts";
 import type { Plan } from "../types.ts";
 import { getsNoPod, isPodStale, isStatefulSetStale } from "../update/rollout.ts";
 import { applyStatefulSet, onlyVoterWithoutPod } from "../update/template.ts";
 import { isInMaintenanceWindow } from "../update/update-gate.ts";
-import { leastRequestMiB, requestObstacle } from "./headroom.ts";
 
 const reason = "ResizingMemory";
 

@@ -45,10 +45,11 @@ import {
 } from "../../objects/index.ts";
 import type { ObservedSecret } from "../../observe/index.ts";
 import { applyPlan } from "../apply.ts";
-import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts.ts";
+import { faultOf, lacksCertificate, nowMs, secretOf } from "../facts/credentials.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import type { Plan, SecretChange } from "../types.ts";
 import { alsoPublished, publish, publishedProblem } from "./publish.ts";
-import { change, faultOf, nowMs, reason, secretOf } from "./secrets.ts";
+import { change, reason } from "./secrets.ts";
 
 /**
  * The wait between the steps of a CA rotation. Kubelets update a mounted Secret within two minutes,
@@ -340,12 +341,6 @@ function peerNameFault(facts: Facts): string | undefined {
   if (matchesHostname(hosts, name)) return undefined;
   return `Secret ${secret}: its certificate needs the name ${name.replace("member", "*")}, or members refuse each other`;
 }
-
-/** Whether the operator has no usable client certificate. Missing answers then prove nothing. */
-export const lacksCertificate = (facts: Facts): boolean =>
-  facts.observed.tls !== undefined &&
-  hasTls(facts.cluster, "client") &&
-  faultOf(facts, operatorSecretName(facts.cluster)) !== undefined;
 
 /** Reports a CA Secret that can no longer sign. */
 function brokenAuthority(facts: Facts): string | undefined {

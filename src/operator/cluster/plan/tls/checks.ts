@@ -18,9 +18,9 @@ import {
   peerHostname,
   type TlsPortName,
 } from "../../objects/index.ts";
-import { type Facts, stopPlan } from "../facts.ts";
+import { faultOf, nowMs, secretOf } from "../facts/credentials.ts";
+import { type Facts, stopPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
-import { faultOf, nowMs, secretOf } from "./secrets.ts";
 
 export const blocked = (message: string | undefined): Plan | undefined =>
   message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);

@@ -15,9 +15,10 @@ import {
   tlsOf,
 } from "../../objects/index.ts";
 import type { ObservedSecret } from "../../observe/index.ts";
-import type { Facts } from "../facts.ts";
+import { secretOf } from "../facts/credentials.ts";
+import type { Facts } from "../facts/facts.ts";
 import type { Plan, SecretChange } from "../types.ts";
-import { change, secretOf } from "./secrets.ts";
+import { change } from "./secrets.ts";
 
 type Copy = Extract<SecretChange, { kind: "copy" }>["what"];
 

@@ -8,7 +8,7 @@
 
 import type { EtcdClusterStatus, LatchedTls, TlsPorts } from "../../../types/index.ts";
 import { portOf } from "../../objects/index.ts";
-import type { Facts } from "../facts.ts";
+import type { Facts } from "../facts/facts.ts";
 import type { LatchSet } from "../types.ts";
 
 const addressesMax = 16;

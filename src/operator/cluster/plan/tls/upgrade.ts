@@ -7,7 +7,7 @@
  */
 
 import { imagePin, imageVersion, serverImage } from "../../objects/index.ts";
-import { type Facts, stepPlan } from "../facts.ts";
+import { type Facts, stepPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { failedTemplate, isStatefulSetStale } from "../update/rollout.ts";
 import { blocked } from "./checks.ts";

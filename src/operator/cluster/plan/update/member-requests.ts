@@ -15,7 +15,7 @@ import {
   type RestartStatus,
 } from "../../../types/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isFitToLead, isHealthy, msSince, stepPlan } from "../facts.ts";
+import { type Facts, isFitToLead, isHealthy, msSince, stepPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 
 /** A leader change that has not happened by then fails, so that it cannot surprise anyone later. */

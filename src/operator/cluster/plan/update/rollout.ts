@@ -14,10 +14,9 @@ import {
   quorum,
 } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { lacksAccess } from "../access.ts";
-import { type Facts, isHealthy, isRemoved } from "../facts.ts";
-import { lossOf } from "../loss.ts";
-import { isInPreferredZone } from "../members/zones.ts";
+import { lacksAccess } from "../facts/credentials.ts";
+import { type Facts, isHealthy, isInPreferredZone, isRemoved } from "../facts/facts.ts";
+import { lossOf } from "../facts/loss.ts";
 
 /** A member that is unhealthy for this long has failed to start, even if its pod shows no cause. */
 const startMsMax = 180_000;

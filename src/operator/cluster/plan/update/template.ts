@@ -22,12 +22,12 @@ import {
   isBroken,
   isFitToLead,
   isHealthy,
+  isInPreferredZone,
   isRemoved,
   staysDown,
   stepPlan,
   waitPlan,
-} from "../facts.ts";
-import { isInPreferredZone } from "../members/zones.ts";
+} from "../facts/facts.ts";
 import type { Plan, Step } from "../types.ts";
 import {
   failedTemplateProblem,

@@ -8,9 +8,9 @@
  */
 
 import type { Problem } from "../../../types/index.ts";
-import { type Facts, waitPlan } from "../facts.ts";
+import { type Facts, waitPlan } from "../facts/facts.ts";
+import { allowsRestarts, hasKnownZone, windowText } from "../facts/maintenance-windows.ts";
 import type { Plan } from "../types.ts";
-import { allowsRestarts, hasKnownZone, windowText } from "./maintenance-windows.ts";
 import { isStatefulSetStale } from "./rollout.ts";
 
 const isPending = (facts: Facts): boolean =>

@@ -1,0 +1,234 @@
+/**
+ * Plans spec.bootstrap.restore. It has the phases of an in-place restore, except Switching, and
+ * uses the cluster's own token and seed.
+ *
+ * status.transition records the restore and its phase: Restoring fills the volume of the first
+ * member (the seed), Validating checks that member, and Growing adds the others. The operator
+ * writes a member's --initial-cluster on its volume once the member may start. To latch a decision
+ * is to write it to status before acting on it. A lookup is a Job that searches the backup storage,
+ * which the operator cannot read itself.
+ */
+
+import {
+  advise,
+  type BootstrapRestore,
+  conflictingFields,
+  droppedRestoreFieldAdvice,
+  filledSeed,
+  hasTarget,
+  overruledFields,
+  type Remedy,
+  repairRemedy,
+  type SourceLocation,
+  sideOf,
+  type Transition,
+  usedTakeOver,
+} from "../../../types/index.ts";
+import {
+  type BackupSearch,
+  bootstrapRequest,
+  buildLookUpJob,
+  storageUri,
+  volumeName,
+} from "../../objects/index.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
+import {
+  expectationOf,
+  inheritedAncestors,
+  isInProgress,
+  latchPhase,
+  seedProblem,
+  warningOf,
+  withNote,
+  withWarning,
+} from "../facts/phases.ts";
+import { markUsed } from "../pair/close.ts";
+import { onceClaimed } from "../pair/gate.ts";
+import { standbyMisuse } from "../pair/standby.ts";
+import { lookUp } from "../seed/look-up.ts";
+import { refusedSize } from "../seed/restore-size.ts";
+import { awaitSeedAccess, returnedUsers } from "../seed/seed-access.ts";
+import {
+  awaitLookUp,
+  bootstrapTransition,
+  emptyStartIn,
+  latchSource,
+  removeLookUp,
+  sourceMissing,
+} from "../seed/source.ts";
+import type { Plan } from "../types.ts";
+
+/**
+ * Latches the backup to restore, or that there is none. Follows changes of the spec until the
+ * seed's volume is filled.
+ */
+export function bootstrapSource(facts: Facts): Plan | undefined {
+  const transition = bootstrapTransition(facts);
+  const other = facts.status.transition;
+  if (other !== undefined && isInProgress(other) && other.token !== facts.status.clusterToken) {
+    return removeLookUp(facts) ?? waitPlan("Restoring", `${other.request} is under way`);
+  }
+  const seed = facts.members.find((it) => it.name === facts.status.seed);
+  if (seed?.volume?.initialCluster !== undefined) return undefined;
+  // An older CRD may have dropped fields of the restore. One that keeps spec.pair has all of those
+  // fields.
+  const dropped =
+    facts.intent.kind === "Pair" ? undefined : droppedRestoreFieldAdvice(facts.cluster);
+  if (dropped !== undefined) return stopPlan("DefinitionOutdated", dropped, 5_000);
+  const misuse = standbyMisuse(facts);
+  if (misuse !== undefined) return misuse;
+  const restore = facts.intent.restore;
+  const latched = transition?.request ?? facts.status.startedEmpty;
+  if (latched === (restore && bootstrapRequest(restore))) return removeLookUp(facts);
+  if (facts.status.startedEmpty !== undefined) {
+    const step = { kind: "latch", set: { startedEmpty: undefined } } as const;
+    return stepPlan(step, "Bootstrapping", "spec.bootstrap.restore has changed");
+  }
+  if (restore === undefined) {
+    const step = { kind: "latch", set: { transition: undefined } } as const;
+    return stepPlan(
+      step,
+      "Bootstrapping",
+      "spec.bootstrap.restore was removed: the cluster starts empty",
+    );
+  }
+  const kept = transition && keepSource(facts, transition, restore);
+  if (kept !== undefined) return kept;
+  const found = facts.intent.source;
+  if (found === undefined) return waitPlan("Restoring", "looking for the backup");
+  if (found.kind === "found") return latchSource(facts, restore, found.source);
+  if (found.kind === "follow") return latchSource(facts, restore, found);
+  if (found.kind === "search") return searchStorage(facts, restore, found.search);
+  return removeLookUp(facts) ?? sourceMissing(`${found.reason}: ${found.message}`);
+}
+
+/** A seed whose volume was lost before it served is filled again, once its StatefulSet is gone. */
+export function refillSeed(facts: Facts): Plan | undefined {
+  const transition = bootstrapTransition(facts);
+  const { volume, statefulSet } = facts.members.find((it) => it.name === transition?.seed) ?? {};
+  if (transition?.phase !== "Validating" || (volume ?? statefulSet) !== undefined) return undefined;
+  const reset = { ...transition, expected: {}, phases: [] };
+  return latchPhase(
+    facts,
+    reset,
+    "Restoring",
+    `the volume of ${transition.seed} is gone: filling a new one`,
+  );
+}
+
+/**
+ * Keeps the latched source if the spec mixes the fields of two restores, as after a manifest was
+ * merged into a restore in progress. The restore would otherwise switch to other data.
+ */
+function keepSource(
+  facts: Facts,
+  transition: Transition,
+  restore: BootstrapRestore,
+): Plan | undefined {
+  const latched = transition.restore?.source.location;
+  const asked = restore.source.location;
+  const conflicting = conflictingFields(restore);
+  const surplus = conflicting ?? overruledFields(restore).join(" and ");
+  if (latched === undefined || asked === undefined || surplus === "") return undefined;
+  const uriOf = (location: SourceLocation): string =>
+    storageUri(location, location.key ?? location.cluster ?? sideOf(facts.cluster));
+  const isSameLineage = asked.key !== undefined || asked.lineage === latched.lineage;
+  if (conflicting === undefined && isSameLineage && uriOf(asked) === uriOf(latched))
+    return undefined;
+  const message = `spec.bootstrap.restore mixes two restores, so the source stays ${uriOf(latched)}. To change it, remove ${surplus}`;
+  const set = { transition: { ...transition, request: bootstrapRequest(restore) } };
+  const plan = stepPlan({ kind: "latch", set }, "Restoring", message);
+  return { ...plan, warning: { reason: "RestoreWarning", message } };
+}
+
+function searchStorage(facts: Facts, restore: BootstrapRestore, search: BackupSearch): Plan {
+  const job = buildLookUpJob(facts.cluster, facts.cluster, search, facts.context.defaultImage);
+  const result = lookUp(search, job, facts.observed.lookUpJob);
+  if (result.kind === "found") {
+    return withWarning(latchSource(facts, restore, result.source, result.note), result.warning);
+  }
+  if (
+    result.kind === "empty" &&
+    restore.ifNoBackup === "StartEmpty" &&
+    !hasTarget(restore.source)
+  ) {
+    const emptyStart = emptyStartIn(facts, search.storage, restore.source.location?.cluster);
+    const set = { transition: undefined, startedEmpty: bootstrapRequest(restore), emptyStart };
+    const why = `${storageUri(search.storage, "")} has nothing of this cluster, and ifNoBackup is StartEmpty`;
+    const plan = stepPlan({ kind: "latch", set }, "Bootstrapping", `starting empty: ${why}`);
+    const { warning } = result;
+    return warning ? { ...plan, warning: { reason: "RestoreWarning", message: warning } } : plan;
+  }
+  return awaitLookUp(facts, job, result);
+}
+
+/**
+ * Enters Validating once the seed has its data, unless that data does not fit. Later changes of the
+ * source are ignored.
+ *
+ * The same write records the ancestors: the clusters whose data the backup has. A schedule may back
+ * the seed up as soon as it runs, and without them that backup would look like one of an unrelated
+ * cluster.
+ */
+export function bootstrapFilled(facts: Facts): Plan | undefined {
+  const transition = bootstrapTransition(facts);
+  const seed = facts.members.find((it) => it.name === transition?.seed);
+  const refusal = transition && refusedSize(facts, transition, seed);
+  if (refusal !== undefined) {
+    const message = `${refusal}. No cluster was formed and the backup is untouched.`;
+    const wait = waitPlan("Restoring", "the backup does not fit", 10_000);
+    return { ...wait, problem: { reason: "RestoreFailed", message } };
+  }
+  if (transition?.phase !== "Restoring" || seed?.volume?.initialCluster === undefined)
+    return undefined;
+  const location = transition.restore?.source.location;
+  const filled = filledSeed(seed.job);
+  const more = expectationOf(transition, filled);
+  const uri = location?.key === undefined ? "its data" : storageUri(location, location.key);
+  const content = more.reached === undefined ? uri : `the state of ${more.reached.time}`;
+  const message = `${transition.seed} holds ${content}: starting and validating it`;
+  const id = filled?.handover?.id;
+  const set = {
+    ...inheritedAncestors(facts, { ...transition, ...more }),
+    ...(id && markUsed(facts, usedTakeOver(id))),
+  };
+  const plan = latchPhase(facts, transition, "Validating", message, more, set);
+  return withWarning(plan, warningOf(filled));
+}
+
+/**
+ * The command that deletes the seed, after which `refillSeed` fills a new one. It deletes the PVC
+ * first, or the operator would create the StatefulSet again.
+ */
+function dropSeed(facts: Facts, { seed }: Transition): Remedy {
+  const claim = facts.members.find((it) => it.name === seed)?.volume?.name ?? volumeName(seed);
+  const command = `run kubectl -n ${facts.cluster.metadata.namespace} delete pvc/${claim} statefulset/${seed}`;
+  return repairRemedy("DeleteSeed", command, "the copy on that volume");
+}
+
+/** Enters Growing once the seed answers and matches the backup. */
+export function bootstrapValidated(facts: Facts): Plan | undefined {
+  const transition = bootstrapTransition(facts);
+  const { live } = facts.observed;
+  if (transition === undefined || live === undefined) return undefined;
+  const problem = seedProblem(transition, facts.observed);
+  if (problem !== undefined) {
+    return stopPlan(
+      "RestoreInvalid",
+      advise`${transition.seed} does not match the restored backup: ${problem}. The backup is untouched. To restore it again, ${dropSeed(facts, transition)}`,
+    );
+  }
+  const wait = awaitSeedAccess(facts, transition);
+  if (wait !== undefined) return wait;
+  const message = `cluster ${live.clusterId} runs with the restored data: adding the other members`;
+  const { clusterId: clusterID } = live;
+  const validated = latchPhase(
+    facts,
+    withNote(transition, returnedUsers(facts, transition)),
+    "Growing",
+    message,
+    { clusterID },
+    { clusterID, ...inheritedAncestors(facts, transition) },
+  );
+  return onceClaimed(facts, validated);
+}

@@ -1,0 +1,168 @@
+/**
+ * Describes a handover in status and in conditions. See
+ * src/operator/cluster/plan/pair/DESIGN.md#handovers.
+ *
+ * A handover closes a cluster to clients, so that its standby can take over without losing a write.
+ * A Job runs it. To reopen the cluster, that Job first voids the handover: it writes to the storage
+ * that the standby may no longer take it.
+ */
+
+import { neededRelease } from "../../../../backup/index.ts";
+import {
+  type Advice,
+  advise,
+  type ClusterHandover,
+  consentRemedy,
+  failureOf,
+  hasReason,
+  isClosed,
+  isHandingOver,
+  type Problem,
+  repairRemedy,
+} from "../../../types/index.ts";
+import { handoverJobName } from "../../objects/index.ts";
+import { type Facts, isBriefOutage, waitPlan } from "../facts/facts.ts";
+import type { Plan } from "../types.ts";
+import {
+  handoverSchedule,
+  isVoiding,
+  isWithdrawn,
+  mayClose,
+  newHandover,
+  presentJob,
+  runningHandover,
+} from "./close.ts";
+import { demotionRefusal } from "./demotion.ts";
+import { competingEpoch } from "./lost.ts";
+
+/** For status.handover. */
+export function handoverStatus(facts: Facts): ClusterHandover | undefined {
+  const handover = facts.status.handover;
+  if (handover === undefined || !isHandingOver(facts.cluster)) return handover;
+  const { message: _, ...kept } = handover;
+  const logged = presentJob(facts) && facts.observed.handover?.logged;
+  const message = jobProblem(facts) ?? logged?.problem;
+  return {
+    ...kept,
+    ...(logged?.state === "Stored" && { stored: true }),
+    ...(message && { message }),
+  };
+}
+
+/** Why the Job does not run. */
+function jobProblem(facts: Facts): string | undefined {
+  if (runningHandover(facts) === undefined) return undefined;
+  const name = handoverJobName(facts.cluster);
+  const { job: found, logged } = facts.observed.handover ?? {};
+  if (found?.controlled === false) return `delete Job ${name}: this cluster does not control it`;
+  const job = presentJob(facts);
+  if (job === undefined) {
+    if (
+      handoverSchedule(facts) !== undefined ||
+      facts.intent.handover === undefined ||
+      facts.intent.kind === "Pair"
+    )
+      return undefined;
+    return "name a schedule of this cluster in spec.handover.scheduleRef: it must have spec.continuous, and its storage must be the standby's source";
+  }
+  const failure = failureOf(job);
+  // The report of a failed run stays while the next one works.
+  if (logged !== undefined) return undefined;
+  if (failure === undefined || hasReason(failure, "Interrupted"))
+    return job.stuck && `Job ${name}: ${job.stuck}`;
+  const needed = neededRelease(failure, isVoiding(facts) ? "voiding" : "handover");
+  if (needed === undefined) return `Job ${name} has failed and runs again: ${failure.message}`;
+  return `set spec.version or spec.image to ${needed}: the cluster's image is too old for a handover`;
+}
+
+function specProblem(facts: Facts): Advice | string | undefined {
+  const asked = facts.intent.handover;
+  const handover = facts.status.handover;
+  if (handover?.phase === "Failed" && asked?.id === handover.id)
+    return `give spec.handover and the standby's takeOver a new ID: ${handover.message}`;
+  if (newHandover(facts) === undefined || facts.status.demotion !== undefined) return undefined;
+  if (isClosed(facts.cluster))
+    return advise`${facts.intent.advice.toReopen}: handover ${handover?.id} has closed the cluster`;
+  return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
+}
+
+/** Neither side serves, and the Job has waited for longer than a takeover should need. */
+function outage(facts: Facts): Advice | undefined {
+  const logged = presentJob(facts) && facts.observed.handover?.logged;
+  if (facts.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
+  return advise`${repairRemedy("FixJob", "fix the cause")}, or ${facts.intent.advice.toReopen}: no cluster serves. ${logged.problem}`;
+}
+
+/** What keeps spec.handover or standby.replaces from being carried out. */
+export function handoverProblem(facts: Facts): Problem | undefined {
+  const found = demotionRefusal(facts) ?? specProblem(facts) ?? jobProblem(facts) ?? outage(facts);
+  return found === undefined ? undefined : { reason: "HandoverBlocked", ...advise`${found}` };
+}
+
+/**
+ * Ends the message of a reopening that has to void its handover first, and so needs the storage.
+ */
+export const unreachableStorageAdvice = ({
+  cluster,
+  status: { handover },
+}: Facts): Advice | string =>
+  handover?.ifVoided
+    ? advise`. If the storage stays out of reach, make sure that ${handover.standby} does not serve, and ${consentRemedy("reopen", cluster)}`
+    : "";
+
+/** What a cluster that has no other work reports during a handover, and while it is closed. */
+export function handoverWait(facts: Facts): Plan | undefined {
+  const handover = handoverStatus(facts);
+  if (handover === undefined || !isHandingOver(facts.cluster)) return undefined;
+  const job = handoverJobName(facts.cluster);
+  const detail =
+    handover.message === undefined ? "" : advise` (${repairRemedy("FixJob", handover.message)})`;
+  if (isWithdrawn(facts))
+    return waitPlan(
+      "HandingOver",
+      `withdrawing handover ${handover.id}: waiting for Job ${job} to end`,
+    );
+  if (handover.phase === "Reopening")
+    return {
+      ...waitPlan("Reopening", "", 1_000),
+      ...advise`waiting for Job ${job}${detail}${unreachableStorageAdvice(facts)}`,
+    };
+  if (handover.phase === "Preparing") {
+    const what =
+      presentJob(facts) || mayClose(facts)
+        ? `${handover.standby} ${facts.intent.kind === "Pair" ? "names itself as the primary and " : ""}can take over`
+        : "the members are settled and awake";
+    const advice = advise`handover ${handover.id} closes the cluster once ${what}${detail}`;
+    return { ...waitPlan("HandingOver", ""), ...advice, isScheduled: true };
+  }
+  const closed = `the cluster is closed at revision ${handover.revision}`;
+  if (handover.phase === "HandedOver") {
+    const next =
+      facts.intent.kind === "Pair"
+        ? `It becomes the standby once ${facts.intent.keepsClosed ? "you remove spec.pair.keepClosed" : "that cluster has stored a base"}`
+        : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${facts.status.clusterID}"`;
+    const message = `${closed}, and ${handover.standby} has taken over. ${next}`;
+    return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
+  }
+  const until = presentJob(facts) ? ` until ${handover.standby} takes over` : "";
+  const epochHolder = competingEpoch(facts)?.side;
+  const next = epochHolder
+    ? `${epochHolder} has the pair's latest epoch`
+    : advise`To serve again, ${facts.intent.advice.toReopen}`;
+  const advice = advise`${closed}${until}${detail}. ${next}`;
+  if (until === "") return { reason: "Closed", ...advice, busy: false, requeueMs: 15_000 };
+  return { ...waitPlan("HandingOver", "", 1_000), ...advice, isScheduled: true };
+}
+
+/**
+ * The reason and message of Available=False, if the cluster is closed and has not lost its quorum.
+ */
+export function closedToClientsOutage(facts: Facts): Problem<"Closed"> | undefined {
+  const { live, denied } = facts.observed;
+  const isClosedNow =
+    live === undefined
+      ? isClosed(facts.cluster) && (denied !== undefined || isBriefOutage(facts))
+      : facts.members.some((it) => it.probe?.closed);
+  if (!isClosedNow && facts.status.demotion?.phase !== "Stopping") return undefined;
+  return { reason: "Closed", message: "the cluster is closed, so that another one can serve" };
+}

@@ -1,0 +1,199 @@
+/**
+ * Plans a cluster whose seed Job follows an archive until it is promoted. See
+ * src/operator/cluster/plan/pair/DESIGN.md#the-standby.
+ *
+ * Such a standby has no members. `promote` starts them without the source, and loses what the
+ * source has not archived. `takeOver` waits for a handover, in which the source closes to clients
+ * first, so that no write is lost.
+ */
+
+import { takeOverText } from "../../../../backup/index.ts";
+import {
+  type Advice,
+  advise,
+  type ClusterStandby,
+  commandRemedy,
+  consentRemedy,
+  hasSucceeded,
+  releaseWith,
+  repairRemedy,
+  sideOf,
+} from "../../../types/index.ts";
+import { annotationPromote } from "../../objects/index.ts";
+import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts/facts.ts";
+import { standbyTransition } from "../facts/phases.ts";
+import type { Plan } from "../types.ts";
+import { hasProvenCapacity, proveCapacity, standbyCapacityProblem } from "./standby-capacity.ts";
+
+/** A pod that follows logs its status far more often. */
+const silenceMsMax = 300_000;
+
+/**
+ * Stops the plan if the spec would start members by accident: a standby has lost `standby`, or a
+ * cluster that is not yet a standby has `promote`.
+ */
+export function standbyMisuse(facts: Facts): Plan | undefined {
+  const isAsked = facts.intent.restore?.standby !== undefined;
+  if (standbyTransition(facts) !== undefined && !isAsked) {
+    const message =
+      "put spec.bootstrap.restore.standby back: the spec has lost it, and this cluster is a standby. To start its members, set standby.promote. To give it up, delete the EtcdCluster";
+    return stopPlan("InvalidSpec", message);
+  }
+  if (standbyTransition(facts) !== undefined || facts.intent.promote === undefined)
+    return undefined;
+  const message =
+    "remove spec.bootstrap.restore.standby.promote, and set it once this cluster follows its source. If the cluster was promoted before and has been created again, that source lacks its later writes: remove standby, and name the cluster's own backups as the source";
+  return stopPlan("InvalidSpec", message);
+}
+
+/**
+ * Stops a standby that finds the volumes of an earlier cluster. If it adopted them, those members
+ * would serve beside the source. `volumes` has the names of those that were found.
+ */
+export function standbyAdoption(facts: Facts, volumes: string): Plan | undefined {
+  const isAsked = facts.intent.restore?.standby !== undefined;
+  const hasInitialCluster = facts.observed.foreignVolumes.some((it) => it.hasInitialCluster);
+  if (!isAsked || facts.intent.promote !== undefined || !hasInitialCluster) return undefined;
+  const message = `set spec.bootstrap.existingVolumes to Discard (follow the source, keep the volumes detached), or to Adopt and remove spec.bootstrap.restore.standby (run the cluster they hold): a standby starts no member, and volumes of this name exist: ${volumes}`;
+  return stopPlan("VolumesFound", message);
+}
+
+export const updateStandbyPod = (facts: Facts): Plan | undefined =>
+  annotatePod(facts) ?? proveCapacity(facts);
+
+/**
+ * Annotates the standby's pod with the spec's `promote` or `takeOver`. A new pod starts without
+ * either. A pod that has the takeover keeps it even if the capacity is no longer proven, because it
+ * may have answered already, and the source may have closed on that answer.
+ */
+function annotatePod(facts: Facts): Plan | undefined {
+  const { pod } = facts.observed.standby ?? {};
+  const { namespace, name } = facts.cluster.metadata;
+  const id = facts.intent.takeOver;
+  const takeOver = id && takeOverText(id, `${namespace}/${name}`);
+  const mayTakeOver = pod?.promote === takeOver || hasProvenCapacity(facts);
+  const promote = facts.intent.promote ?? (mayTakeOver ? takeOver : undefined);
+  if (pod === undefined || pod.promote === promote) return undefined;
+  const annotations = { [annotationPromote]: promote ?? null };
+  const step = { kind: "annotatePod", name: pod.name, uid: pod.uid, annotations } as const;
+  if (promote !== facts.intent.promote)
+    return stepPlan(
+      step,
+      "Standby",
+      `asking pod ${pod.name} to wait for ${facts.intent.kind === "Pair" ? "a handover" : `handover ${id}`}`,
+    );
+  return promote === undefined
+    ? stepPlan(step, "Standby", `withdrawing the promotion from pod ${pod.name}`)
+    : stepPlan(step, "Promoting", `asking pod ${pod.name} for the promotion (${promote})`);
+}
+
+/**
+ * For status.standby. Without a report from the pod, the last values stay, apart from those that
+ * are soon outdated.
+ */
+export function standbyStatus(facts: Facts): ClusterStandby | undefined {
+  const transition = standbyTransition(facts);
+  if (transition === undefined) return undefined;
+  const { report, reportedAt } = facts.observed.standby ?? {};
+  if (report === undefined) {
+    const { problem: _p, lagSeconds: _l, source: _s, ...last } = facts.status.standby ?? {};
+    const hasEnded = hasSucceeded(facts.members.find((it) => it.name === transition.seed)?.job);
+    return { ...last, state: hasEnded ? "Promoting" : "Starting" };
+  }
+  const isWaiting = ["Following", "AwaitingConsent", "AwaitingHandover"].includes(report.state);
+  if (!(isWaiting && msSince(facts, reportedAt) > silenceMsMax)) return report;
+  const { lagSeconds: _l, source: _s, ...last } = report;
+  return { ...last, state: "Failing", problem: `Its pod has logged no status since ${reportedAt}` };
+}
+
+/**
+ * What a standby waits for, if its pod reports. It can have a problem in any state, such as a
+ * failed comparison.
+ */
+export function standbyWait(facts: Facts, job: string): Plan | undefined {
+  const status = facts.observed.standby?.report && standbyStatus(facts);
+  if (status === undefined) return undefined;
+  const wait = waitIn(facts, status, job);
+  if (status.problem === undefined) return wait;
+  // The source's data continues in this cluster's own archive: an earlier cluster of this name has
+  // taken over from the source.
+  if (status.successor === sideOf(facts.cluster) && facts.intent.kind === "Steps") {
+    const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(facts)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
+    return { ...wait, problem: { reason: "StandbyFailing", message } };
+  }
+  const inPair =
+    facts.intent.kind === "Pair" && facts.observed.standby?.offersHistory
+      ? `. A pair ignores source.history. To choose a history, first replace spec.pair and its annotation with spec.bootstrap.restore, with standby: {} and the archive of ${facts.intent.otherSide} as its source`
+      : "";
+  const advice = facts.observed.standby?.cannotTakeOver
+    ? advise`set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
+    : advise`${status.problem.replace(/\.$/, "")}${inPair}. ${repairRemedy("FixJob", `See the logs of Job ${job}`)}`;
+  const isPromotionBlocked =
+    status.state === "Failing" && facts.intent.promote === "IfSourceStopped";
+  const force = commandRemedy(
+    sideOf(facts.cluster),
+    ["promote", "--force"],
+    "the writes that the standby lacks",
+  );
+  const whole = isPromotionBlocked ? advise`${advice}. To promote now, ${force}` : advice;
+  return { ...wait, problem: { reason: "StandbyFailing", ...whole } };
+}
+
+/**
+ * The wait for each state of the standby. Only the messages for loading and promoting have figures,
+ * because NoProgress detects a standstill by an unchanged message.
+ */
+function waitIn(facts: Facts, { state, revision }: ClusterStandby, job: string): Plan {
+  const at = revision === undefined ? "" : `, at revision ${revision}`;
+  if (state === "Loading") {
+    const wait = waitPlan("Standby", `Job ${job} loads the source's data${at}`, 2_000);
+    return withProgress(wait, facts.observed.standby?.progress);
+  }
+  if (state === "Failing")
+    return waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
+  if (state === "AwaitingConsent" && facts.intent.promote === "IfSourceStopped") {
+    return {
+      ...waitPlan("AwaitingConsent", "", 2_000),
+      ...consentAdvice(facts),
+      isScheduled: true,
+    };
+  }
+  if (state === "Promoting" || facts.intent.promote !== undefined) {
+    return waitPlan("Promoting", `Job ${job} replays the rest of the archived log${at}`, 1_000);
+  }
+  const id = facts.intent.takeOver;
+  if (id !== undefined) {
+    const isReady = state === "AwaitingHandover";
+    const work =
+      hasProvenCapacity(facts) && !standbyCapacityProblem(facts)
+        ? "catches up"
+        : "waits for capacity";
+    const how =
+      facts.intent.kind === "Pair"
+        ? advise`once that side names ${sideOf(facts.cluster)} as the primary. If that side is lost, ${consentRemedy("promote", facts.cluster)}`
+        : `by handover ${id}`;
+    const advice = advise`the standby ${isReady ? "is ready" : work} to take over from ${sourceName(facts)} ${how}`;
+    return { reason: isReady ? state : "Standby", ...advice, busy: false, requeueMs: 2_000 };
+  }
+  const used =
+    facts.intent.kind === "Steps" && facts.intent.hasUsedTakeOver
+      ? ". The ID in standby.takeOver has been used, and has no effect"
+      : "";
+  const hibernationNote = facts.cluster.spec.hibernation?.enabled
+    ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
+    : "";
+  const message = `the cluster is a standby: it follows the archive of ${sourceName(facts)} and serves no client. To promote it, run ${command(facts)}${used}${hibernationNote}`;
+  return { reason: "Standby", message, busy: false, requeueMs: 10_000 };
+}
+
+const sourceName = (facts: Facts): string =>
+  standbyTransition(facts)?.restore?.source.location.cluster ?? "";
+
+const command = ({ cluster: { metadata } }: Facts): string =>
+  `kubectl quoin -n ${metadata.namespace} promote ${metadata.name}`;
+
+function consentAdvice(facts: Facts): Advice {
+  const { toForce, toStayStandby } = facts.intent.advice;
+  const force = commandRemedy(sideOf(facts.cluster), ["promote", "--force"], "those writes");
+  return advise`the archive of ${sourceName(facts)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now, ${toForce}, or ${force}. To stay a standby, ${toStayStandby}`;
+}

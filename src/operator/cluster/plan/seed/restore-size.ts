@@ -1,0 +1,60 @@
+/**
+ * Compares a restore's data with its cluster. See
+ * src/operator/cluster/plan/seed/DESIGN.md#the-size-of-a-restore.
+ *
+ * The seed is the restore's first member. A Job fills its volume, and the operator then writes
+ * `initialCluster` on the volume to let it start.
+ */
+
+import { type BackupSizes, sizesOf, volumeSizeFor } from "../../../../backup/index.ts";
+import { filledSeed, type Transition } from "../../../types/index.ts";
+import { quantityBytes, sizeRefusal, sourceDigest, storageSize } from "../../objects/index.ts";
+import type { ObservedMember } from "../../observe/types.ts";
+import type { Facts } from "../facts/facts.ts";
+import { seedSourceOf } from "../facts/phases.ts";
+
+/**
+ * The sizes that status recorded when the backup was chosen, updated by what the seed's Job has
+ * measured since. Empty for a standby, which standby-capacity.ts checks.
+ */
+export function restoredSizes(
+  transition: Transition | undefined,
+  seed?: ObservedMember,
+): BackupSizes {
+  if (transition?.restore === undefined || transition.restore.standby !== undefined) return {};
+  // A Job for an earlier source may still be there.
+  const report =
+    seed?.job?.source === sourceDigest(seedSourceOf(transition))
+      ? filledSeed(seed?.job)
+      : undefined;
+  const { manifest, reached, liveBytes } = report ?? {};
+  return {
+    ...transition.sizes,
+    ...(manifest && sizesOf(manifest, reached !== undefined)),
+    ...(liveBytes !== undefined && { liveBytes }),
+  };
+}
+
+/**
+ * Why the seed must not start: its data would exceed the backend quota. Undefined once it has been
+ * allowed to start.
+ */
+export function refusedSize(
+  facts: Facts,
+  transition: Transition,
+  seed?: ObservedMember,
+): string | undefined {
+  if (transition.phase !== "Restoring" || seed?.volume?.initialCluster !== undefined)
+    return undefined;
+  return sizeRefusal(facts.cluster, restoredSizes(transition, seed))?.message;
+}
+
+/**
+ * The volume size to advise after a Job has run out of space: at least twice the present one.
+ * Replaying an archived log may need more than the snapshot's size suggests.
+ */
+export function largerSize({ cluster, status }: Facts): string {
+  const doubledGiB = Math.ceil((2 * quantityBytes(storageSize(cluster))) / 2 ** 30);
+  const known = volumeSizeFor(restoredSizes(status.transition));
+  return quantityBytes(known) > doubledGiB * 2 ** 30 ? known : `${doubledGiB}Gi`;
+}

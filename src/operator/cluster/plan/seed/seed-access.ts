@@ -1,0 +1,87 @@
+/**
+ * Makes sure that the operator can log in to a seed, and that the seed is protected as the spec
+ * asks, before clients reach it. See
+ * src/operator/cluster/plan/seed/DESIGN.md#access-after-a-restore.
+ *
+ * The seed is the first member of a restore or a recovery (status.transition). Its data has the
+ * users and passwords of the backup's time.
+ */
+
+import { quoted } from "../../../../lib/text/quoted.ts";
+import type { Problem, Transition } from "../../../types/index.ts";
+import { serverImage } from "../../objects/index.ts";
+import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
+import type { ObservedIncarnation } from "../../observe/types.ts";
+import { type Facts, stepPlan, waitPlan } from "../facts/facts.ts";
+import { reasonOf } from "../facts/phases.ts";
+import type { Plan, PlanReason } from "../types.ts";
+
+/** The result of a restore names at most this many users. */
+const namesMax = 20;
+
+/** Waits if authentication has to be enabled, but the operator could not log in afterwards. */
+export function awaitLogin(facts: Facts, reason: PlanReason): Plan | undefined {
+  const problem = loginProblem(facts);
+  const message = "waiting for a login that the operator can use on the restored data";
+  return problem && { ...waitPlan(reason, message, 5_000), problem };
+}
+
+function loginProblem({ observed }: Facts): Problem | undefined {
+  const { userProblem, hasPassword } = observed;
+  if (userProblem !== undefined) return { reason: "UserSecretInvalid", message: userProblem };
+  const { enable, rootUsers } = wantedAccess(observed);
+  if (!enable || hasPassword || rootUsers.length > 0) return undefined;
+  const message =
+    "create a Secret with the keys username and password, and name it in spec.auth.secretRef: the restored data gets authentication, and the operator has no client certificate with a common name";
+  return { reason: "AuthBlocked", message };
+}
+
+/**
+ * Sets up the operator's users and authentication on the running seed, if its Job has not done so.
+ * Undefined if nothing is known to be missing.
+ */
+export function prepareSeed(facts: Facts, transition: Transition | undefined): Plan | undefined {
+  if (transition?.phase !== "Validating" || facts.observed.seedAccess?.isPrepared !== false)
+    return undefined;
+  const step = {
+    kind: "prepareAccess",
+    member: transition.seed,
+    access: wantedAccess(facts.observed),
+  } as const;
+  const message = `preparing authentication on ${transition.seed} before clients reach it`;
+  return awaitLogin(facts, reasonOf(transition)) ?? stepPlan(step, reasonOf(transition), message);
+}
+
+/** Waits until the users of a seed that answers have been read. */
+export const awaitSeedAccess = (facts: Facts, transition: Transition): Plan | undefined =>
+  facts.observed.seedAccess === undefined
+    ? waitPlan(reasonOf(transition), `reading the users of ${transition.seed}`, 1_000)
+    : undefined;
+
+/** Why a seed that is being validated refuses the operator, and what to do. */
+export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | undefined {
+  const transition = facts.status.transition;
+  const denied = seed.denied ?? facts.observed.seedDenied;
+  if (denied === undefined || transition?.phase !== "Validating") return undefined;
+  const secret = facts.cluster.spec.auth?.secretRef?.name;
+  const what = transition.kind === "Restore" ? "the backup" : "the survivor's disk";
+  const advice = `put the login of a user who has the role root in ${what} into ${secret === undefined ? "a Secret, and name it in spec.auth.secretRef" : `Secret ${secret}`}`;
+  const image = serverImage(facts.cluster, facts.context.defaultImage);
+  const other =
+    transition.kind === "Restore"
+      ? `. Or restore again with the operator's version: the Job of ${image} did not set the present login`
+      : "";
+  return `${transition.seed} refuses the operator (${denied}): ${facts.observed.userProblem ?? advice}${other}`;
+}
+
+/**
+ * Names the users of the restored data that have no EtcdUser. The restore may have brought back one
+ * that was deleted.
+ */
+export function returnedUsers(facts: Facts, transition: Transition): string | undefined {
+  const names = facts.observed.seedAccess?.others ?? [];
+  if (transition.kind !== "Restore" || names.length === 0) return undefined;
+  const shown = names.slice(0, namesMax).map((name) => quoted(name.slice(0, 100)));
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
+  return `The backup has users without an EtcdUser: ${shown.join(", ")}${more}. If one was deleted after the backup, delete it again with etcdctl`;
+}

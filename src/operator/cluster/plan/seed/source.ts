@@ -1,0 +1,123 @@
+/**
+ * Latches the data that a new cluster's seed gets, and runs the lookup until there is some. That
+ * serves spec.bootstrap.restore and the sides of a pair.
+ */
+
+import {
+  type Advice,
+  advise,
+  type BackupDestination,
+  type BootstrapRestore,
+  type EmptyStart,
+  type Job,
+  type ResolvedSource,
+  repairRemedy,
+  type SourceLocation,
+  sideOf,
+  type Transition,
+  targetOf,
+} from "../../../types/index.ts";
+import { bootstrapRequest, revisionBump, storageUri } from "../../objects/index.ts";
+import { problemOfLastAttempt } from "../facts/degraded.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
+import { beginTransition, isInProgress } from "../facts/phases.ts";
+import { syncJob } from "../job.ts";
+import type { Plan } from "../types.ts";
+import type { NoBackup } from "./look-up.ts";
+
+/** The bootstrap restore, until the cluster has formed. */
+export function bootstrapTransition(facts: Facts): Transition | undefined {
+  const transition = facts.status.transition;
+  if (
+    transition === undefined ||
+    !isInProgress(transition) ||
+    transition.token !== facts.status.clusterToken
+  )
+    return undefined;
+  return facts.life.kind === "Formed" ? undefined : transition;
+}
+
+export const sourceMissing = (why: string | Advice): Plan =>
+  stopPlan(
+    "RestoreSourceMissing",
+    advise`${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
+  );
+
+/** Records in status.transition which data the seed gets, and so begins the restore. */
+export function latchSource(
+  facts: Facts,
+  restore: BootstrapRestore,
+  source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
+  note?: string,
+): Plan {
+  const { location, revision, encryption, lineages, point, sizes } = source;
+  const { ifNoBackup: _, ...settings } = restore;
+  const target = targetOf(restore.standby ? restore.source : point);
+  const what = {
+    kind: "Restore",
+    request: bootstrapRequest(restore),
+    restore: {
+      ...(encryption && { encryption }),
+      ...settings,
+      // Only a marker. The plan reads `promote` and `takeOver` from the spec, so that setting them
+      // changes no digest and replaces no Job.
+      ...(restore.standby && { standby: {} }),
+      source: { location, ...target },
+    },
+    expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
+    ...(lineages && { lineages }),
+    ...(sizes && { sizes }),
+  } as const;
+  return beginTransition(
+    facts,
+    what,
+    {
+      token: facts.status.clusterToken ?? "",
+      seed: facts.status.seed ?? "",
+    },
+    note,
+  );
+}
+
+/** Runs `job` again and again, and reports why it has found no backup. */
+export function awaitLookUp(facts: Facts, job: Job, result: NoBackup & Advice): Plan {
+  const { kind, message, next } = result;
+  const fix = repairRemedy("FixJob", "fix that, and the Job tries again");
+  const advice = kind === "retrying" ? advise`${message}: ${fix}` : advise`${result}`;
+  if (kind !== "running" && next === undefined)
+    return facts.intent.kind === "Pair"
+      ? stopPlan("RestoreSourceMissing", advice)
+      : sourceMissing(advice);
+  const work =
+    next === "create"
+      ? stepPlan({ kind: "create", object: job }, "Restoring", message)
+      : ((next && removeLookUp(facts)) ?? waitPlan("Restoring", message));
+  return { ...work, ...problemOfLastAttempt(facts, "RestoreSourceMissing") };
+}
+
+export function removeLookUp(facts: Facts): Plan | undefined {
+  const state = syncJob(undefined, facts.observed.lookUpJob);
+  if (state.kind !== "Delete") return undefined;
+  return stepPlan(state.step, "CleaningUp", `deleting Job ${state.job.name}`);
+}
+
+/**
+ * The place in a storage that has the backups of one cluster name. It includes the endpoint, because
+ * two servers may have buckets with the same name.
+ */
+export function folderName(storage: BackupDestination, cluster: string): string {
+  const { endpoint } = storage.s3 ?? storage.gcs ?? storage.azure ?? {};
+  return storageUri(storage, cluster) + (endpoint ? ` at ${endpoint}` : "");
+}
+
+/**
+ * The value for status.emptyStart, when the search for a backup has found nothing in this storage.
+ */
+export const emptyStartIn = (
+  facts: Facts,
+  storage: BackupDestination,
+  cluster = sideOf(facts.cluster),
+): EmptyStart => ({
+  time: facts.context.now,
+  lookedIn: folderName(storage, cluster),
+});

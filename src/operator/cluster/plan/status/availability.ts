@@ -1,0 +1,74 @@
+/**
+ * Computes condition Available.
+ *
+ * `observed.live` is the linearizable member list, so it is set only while a quorum answers.
+ */
+
+import {
+  conditionOf,
+  type Problem,
+  type Reason,
+  sharesMembersWithEtcd,
+} from "../../../types/index.ts";
+import { lacksCertificate } from "../facts/credentials.ts";
+import { type Facts, hasQuorum, isBriefOutage } from "../facts/facts.ts";
+import { hibernationOutage } from "../members/hibernation.ts";
+import { closedToClientsOutage } from "../pair/report.ts";
+import { standbyStatus } from "../pair/standby.ts";
+
+/**
+ * The first case that applies decides. `bootstrapped` says that the cluster has had all its members
+ * once.
+ */
+export function availability(
+  facts: Facts,
+  bootstrapped: boolean,
+): Problem<Reason<"cluster", "Available">> & { value: boolean } {
+  const { replicas } = facts.cluster.spec;
+  const ready = `${facts.healthyVoters} of ${replicas} members healthy`;
+  if (standbyStatus(facts) !== undefined) {
+    return {
+      value: false,
+      reason: "Standby",
+      message: "a standby serves no client until it is promoted",
+    };
+  }
+  // During an import, the operator's members and the old etcd members form one cluster.
+  if (sharesMembersWithEtcd(facts.cluster) && facts.observed.live !== undefined) {
+    const message = `${facts.voters.length} new and ${facts.voterCount - facts.voters.length} old members vote`;
+    return { value: true, reason: "Importing", message };
+  }
+  // A cluster that has answered before and then lost its quorum is not "Bootstrapping", even if it
+  // never had all its members.
+  const hasLostQuorum =
+    (facts.life.kind === "Formed" || facts.status.incident !== undefined) &&
+    !hasQuorum(facts) &&
+    !isBriefOutage(facts);
+  if (!bootstrapped && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum)
+    return { value: false, reason: "Bootstrapping", message: ready };
+  // The cluster serves no client on purpose: it is hibernated, or closed so that a standby can take
+  // over.
+  const outage = hibernationOutage(facts) ?? closedToClientsOutage(facts);
+  if (outage !== undefined) return { value: false, ...outage };
+  const previous = conditionOf(facts.cluster, "Available");
+  // The operator cannot ask the members, which says nothing about whether they serve clients.
+  if (lacksCertificate(facts) && previous !== undefined) {
+    const message = "last known state: the operator has no certificate to connect to the members";
+    return { value: previous.status === "True", reason: previous.reason, message };
+  }
+  if (facts.observed.denied !== undefined) {
+    const message = "a quorum answers, but the operator may not read the members' status";
+    return { value: true, reason: "QuorumHealthy", message };
+  }
+  if (isBriefOutage(facts)) {
+    return {
+      value: true,
+      reason: "QuorumHealthy",
+      message: "waiting for an election or a restart",
+    };
+  }
+  if (facts.observed.live === undefined) {
+    return { value: false, reason: "QuorumLost", message: "no linearizable answer from a member" };
+  }
+  return { value: true, reason: "QuorumHealthy", message: ready };
+}
