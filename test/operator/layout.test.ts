@@ -43,6 +43,17 @@ test("plans wait for nothing, and read neither the clock nor random numbers", ()
   assert.deepEqual(matches("*/plan/**/*.ts", /\bawait |Date\.now|new Date\(\)|Math\.random/g), []);
 });
 
+test("only types/life.ts takes an absent field of status for a state", () => {
+  const absence = /status\??\.(clusterID|clusterToken|seed|turn) [!=]== undefined/g;
+  assert.deepEqual(matches("{.,../plugin}/**/*.ts", absence), [
+    "types/life.ts: status?.turn === undefined",
+  ]);
+});
+
+test("plans read a Job's report only by its command's type", () => {
+  assert.deepEqual(matches("*/plan/**/*.ts", /\bJobReport\b|\breport\??\.outcome\b/g), []);
+});
+
 test("members are called only through the bounded client", () => {
   assert.deepEqual(matches("**/*.ts", /(new|extends) Client\b/g), [
     "etcd/bounded-client.ts: extends Client",

@@ -5,6 +5,7 @@ import {
   type EtcdCluster,
   type EtcdRestore,
   type Incident,
+  lifeOf,
   type MemberStatus,
   type PhaseTime,
   runbookOf,
@@ -76,11 +77,13 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
   return sections.filter((section) => section !== "").join("\n");
 }
 
-function summary({ metadata, spec, status }: EtcdCluster, nowMs: number): string {
+function summary(cluster: EtcdCluster, nowMs: number): string {
+  const { metadata, spec, status } = cluster;
+  const life = lifeOf(cluster);
   const facts = [
     `${status?.readyReplicas ?? 0} of ${spec.replicas} members ready`,
     ...(status?.version === undefined ? [] : [`version ${status.version}`]),
-    ...(status?.clusterID === undefined ? [] : [`id ${status.clusterID}`]),
+    ...(life.kind === "Formed" ? [`id ${life.clusterId}`] : []),
   ];
   const title = `EtcdCluster ${metadata.namespace}/${metadata.name}: ${facts.join(", ")}\n`;
   if (status?.observedGeneration !== metadata.generation) {

@@ -12,6 +12,7 @@ import {
   type DisruptionBudget,
   type EtcdCluster,
   type EtcdClusterStatus,
+  epochOf,
   isControlledBy,
   type Job,
   type KubeObject,
@@ -223,7 +224,8 @@ async function observeStorageJobs(
     );
     return job && (await observeStandaloneJob(cluster, context, name));
   };
-  const ofPair = (name: string) => (spec.pair ?? status.pair ?? status.turn) && ifPresent(name);
+  const isOrWasSide = (spec.pair ?? status.pair) !== undefined || epochOf(cluster).kind !== "None";
+  const ofPair = (name: string) => (isOrWasSide ? ifPresent(name) : undefined);
   const [lookUpJob, claimJob, earlierJob] = await Promise.all([
     lifeOf(cluster).kind === "Formed"
       ? ofPair(lookUpJobName(cluster))

@@ -348,7 +348,7 @@ function usableDisks(facts: Facts): MemberDisk[] {
 }
 
 function unusable(facts: Facts, disk: InspectedDisk): string | undefined {
-  if (disk.clusterID !== (facts.status.clusterID ?? disk.clusterID))
+  if (facts.life.kind === "Formed" && disk.clusterID !== facts.life.clusterId)
     return `it holds data of cluster ${disk.clusterID}`;
   if (disk.lastLogIndex === 0) return "its log is empty";
   return disk.removed ? "it was removed from the cluster before" : undefined;
