@@ -210,7 +210,7 @@ export async function mutatedServer(
   const isOfPeer = mutant.file.startsWith("peer/");
   const isOfApi = mutant.file.startsWith("api/");
   const edges = [
-    ...(isOfPeer || isOfApi ? ["dns", "trust", "tls", "peer"] : []),
+    ...(isOfPeer || isOfApi ? ["collector", "dns", "trust", "tls", "peer"] : []),
     ...(isOfApi ? ["rpc", "api"] : []),
   ];
   const copy = mutatedCopy(mutant, [...folders, ...edges]);
