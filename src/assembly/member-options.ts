@@ -35,7 +35,7 @@ export function memberOptions(c: ServerConfig): MemberOptions {
     stateBudgetBytes: c.keyMemoryBytes ?? stateBudgetBytes(containerLimit()),
     // The other half is for requests, watchers and garbage.
     leaseHeapBytes: getHeapStatistics().heap_size_limit / 2,
-    ...(memoryBytes === undefined ? {} : { raftLogBytes: raftLogBytes(memoryBytes) }),
+    ...(memoryBytes === undefined ? {} : { backlogBytes: backlogBytes(memoryBytes) }),
   };
 }
 
@@ -66,16 +66,13 @@ function tierBytes(limit: number | undefined): number | undefined {
   return Math.min(Math.max(Math.floor(limit / 8), 16 * 2 ** 20), 2 ** 30);
 }
 
-/**
- * The memory for Raft's log: a sixteenth of the limit, up to the default of 64 MiB. Older entries are
- * read from disk for followers that need them.
- */
-function raftLogBytes(limit: number): number {
+/** The memory for entries that wait for a follower or for the applier: a sixteenth of the limit. */
+function backlogBytes(limit: number): number {
   return Math.min(Math.max(Math.floor(limit / 16), 8 * 2 ** 20), 64 * 2 ** 20);
 }
 
 /**
- * The memory for the key index and the leases. Node, RocksDB and Raft's log need about 256 MiB. A
+ * The memory for the key index and the leases. Node, RocksDB and waiting entries need about 256 MiB. A
  * third of the rest is left to the value cache and to requests.
  */
 function stateBudgetBytes(limit: number | undefined): number | undefined {

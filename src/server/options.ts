@@ -67,9 +67,13 @@ export interface MemberOptions extends MemberFlags {
   readonly slabBytes?: number | undefined;
   /** The key index is checkpointed when a start would read this many rows. Simulations use few. */
   readonly checkpointRows?: number | undefined;
-  /** Budget of Raft's log in memory; undefined: 64 MiB. What is older is read from the disk. */
-  readonly raftLogBytes?: number;
-  /** A start holds this much of the committed log in memory, and replays the rest. Default: `raftLogBytes`. */
+  /** The WAL keeps this much of the log for a follower that returns. Default: 64 MiB. */
+  readonly recentLogBytes?: number;
+  /** Limit on applied entries in memory. Default: an eighth of `recentLogBytes`. */
+  readonly memoryLogBytes?: number | undefined;
+  /** Limit on the entries in flight to a follower, and a third of that on unapplied ones. Default: 64 MiB. */
+  readonly backlogBytes?: number | undefined;
+  /** A start holds this much of the committed log in memory, and replays the rest. Default: `backlogBytes`. */
   readonly replayAboveBytes?: number;
   /** Minimum limit on the log kept for a follower. Default: 256 MiB. Simulations use less. */
   readonly keptLogBytes?: number | undefined;
@@ -181,3 +185,15 @@ export const minLeaseTtlSeconds = (o: MemberOptions): number =>
  * front of a peer that has not started stays silent. etcd waits a second for each URL.
  */
 export const runningAnswerMs = 3000;
+
+interface LogBudgets {
+  readonly recentBytes: number;
+  readonly memoryBytes: number;
+  readonly backlogBytes: number;
+}
+
+/** The options that limit the log, with their defaults. */
+export function logBudgets(o: MemberOptions): LogBudgets {
+  const { recentLogBytes: recentBytes = 64 << 20, backlogBytes = 64 << 20 } = o;
+  return { recentBytes, memoryBytes: o.memoryLogBytes ?? recentBytes / 8, backlogBytes };
+}

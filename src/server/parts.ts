@@ -32,6 +32,7 @@ import { Reads } from "./kv/reads.ts";
 import { Leases } from "./leases/leases.ts";
 import { kindOf, Measures } from "./measures.ts";
 import {
+  logBudgets,
   type MemberOptions,
   type MemberPorts,
   minLeaseTtlSeconds,
@@ -151,7 +152,7 @@ function createState(options: MemberOptions, ports: MemberPorts, booted: Booted)
 
 function createLog(state: StateParts, boot: Booted["boot"], peers: TransportHandler): LogParts {
   const { id, clusterId, options, ports } = state;
-  const node = createRaftNode(id, boot, options, ports);
+  const node = createRaftNode(id, { boot, wal: state.booted.wal }, options, ports);
   const applier = createApplier(state, node);
   const loop = createLoop(state, node, applier);
   const keptLog = createKeptLog(state, node);
@@ -299,12 +300,15 @@ function createKeptLog(parts: StateParts, node: RawNode): KeptLog {
     logger: parts.ports.logger,
     status: () => node.status(),
     isLeader: () => node.isLeader,
+    hasPeers: () => node.hasPeers,
     bytesFrom: (at) => wal.bytesFrom(at),
+    indexWithin: (bytes) => wal.indexWithin(bytes),
     stateBytes: () => parts.state.backend.meta.logicalBytes,
     freeBytes: () => parts.ports.disk.freeBytes(walDirOf(parts.options)),
     catchupEntries: parts.options.snapshotCatchupEntries,
     bytesMin: parts.options.keptLogBytes,
-    diskBytes: parts.options.diskBudget?.sizeBytes,
+    recentBytes: logBudgets(parts.options).recentBytes,
+    diskBudget: parts.options.diskBudget,
   });
 }
 
@@ -343,7 +347,6 @@ function createSnapshots(
     askPeer: parts.askPeer,
     ...kept,
     base: markerIndex,
-    firstIndex: () => node.status().firstIndex,
     commitIndex: () => node.commitIndex,
   });
 }

@@ -5,8 +5,6 @@ import { hexId, noMember, type Term } from "../core/types.ts";
 import { logAlarm } from "./apply/alarms.ts";
 import { leaderLine } from "./log-lines.ts";
 import type { MemberParts } from "./parts.ts";
-import { LogTrimmer } from "./raft/log-trimmer.ts";
-import { defaultLogBytes } from "./raft/raft-node.ts";
 
 /** A former leader passes on the proposals that still reach it. They get this long to be applied. */
 const passOnMs = 1_000;
@@ -33,20 +31,13 @@ function keepEngineBehindLog({ state, loop }: MemberParts): void {
 }
 
 function connectLoop(parts: MemberParts): void {
-  const { node, options, transport, rounds, leases, snapshots, checkpoints } = parts;
-  const trimmer = new LogTrimmer({
-    node,
-    clock: parts.ports.clock,
-    logBytes: options.raftLogBytes ?? defaultLogBytes,
-    catchupEntries: options.snapshotCatchupEntries,
-  });
+  const { transport, rounds, leases, snapshots, checkpoints } = parts;
   parts.loop.connect({
     transport,
     reads: rounds,
     onTick: (lateMs) => {
       leases.ticked();
       snapshots.tick();
-      trimmer.tick();
       checkpoints.check();
       parts.archive.tick();
       parts.admission.release();

@@ -24,7 +24,7 @@ import { Served } from "./rig.ts";
 const often: Partial<MemberOptions> = {
   snapshotCount: 5,
   snapshotCatchupEntries: 1,
-  raftLogBytes: 1,
+  recentLogBytes: 1,
 };
 
 async function serve(dataDir: string, change: Partial<MemberOptions> = {}) {

@@ -46,7 +46,7 @@ test("a learner that joins by a snapshot has its state, watchers, members and in
 
 test("a learner that joins while clients write gets one snapshot, and the rest from the log", async () => {
   await using dir = await tempDir();
-  const settings = { snapshotCount: 20, snapshotCatchupEntries: 1, raftLogBytes: 5_000 };
+  const settings = { snapshotCount: 20, snapshotCatchupEntries: 1, recentLogBytes: 5_000 };
   await using cluster = new TestCluster(dir.path, settings);
   const [leader] = (await cluster.form(1)) as [Member];
   const value = "x".repeat(1_000);

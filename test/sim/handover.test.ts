@@ -52,7 +52,7 @@ async function assertAgreed(scene: V2Scene): Promise<void> {
 for (let seed = 1; seed <= 6; seed++) {
   test(`a closed cluster acknowledges no write and expires nothing, seed ${seed}`, async () => {
     const random = seededRandom(seed);
-    const options = { snapshotCount: 5, snapshotCatchupEntries: 1, raftLogBytes: 1 };
+    const options = { snapshotCount: 5, snapshotCatchupEntries: 1, recentLogBytes: 1 };
     const scene = await new V2Scene(3, options).ready();
     const { w } = scene;
     const acknowledged: number[] = [];

@@ -11,7 +11,7 @@ const shortLog = {
   voters: 3,
   snapshotCount: 20,
   catchupEntries: 1,
-  raftLogBytes: 1,
+  recentLogBytes: 1,
   keptLogBytes: 1,
   walSegmentBytes: 1_000,
 };

@@ -215,7 +215,7 @@ test("a follower that hangs through many reads keeps a bounded number of Readys"
 });
 
 test("a follower that cannot apply keeps a bounded log, and catches up afterwards", async () => {
-  using story = await SickStory.of(3, { raftLogBytes: 1 });
+  using story = await SickStory.of(3, { backlogBytes: 8 << 20 });
   story.host(2).engines.faults.writesStallUntilUs = story.w.world.nowUs + 10_000_000;
   await story.write(1, 1500, Buffer.alloc(512 << 10));
   assert.ok(story.member(1).kv.counts.putBytes > 32 << 20);
@@ -343,7 +343,12 @@ for (const isDead of [false, true]) {
 }
 
 test("a hung follower that needs a snapshot rejects clients until its disk recovers", async () => {
-  const short = { snapshotCount: 20, catchupEntries: 5, raftLogBytes: 1000, walSegmentBytes: 8192 };
+  const short = {
+    snapshotCount: 20,
+    catchupEntries: 5,
+    recentLogBytes: 1000,
+    walSegmentBytes: 8192,
+  };
   using story = await SickStory.of(3, { ...short, writeBehind: undefined });
   await story.write(1, 200);
   story.w.isolate(story.host(2));

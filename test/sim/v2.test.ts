@@ -132,7 +132,7 @@ test("a snapshot that skips events loses none for a watcher, and repeats no writ
   const shortLog = {
     snapshotCount: 5,
     snapshotCatchupEntries: 1,
-    raftLogBytes: 1,
+    recentLogBytes: 1,
     keptLogBytes: 1,
   };
   const scene = await new V2Scene(3, shortLog).ready();

@@ -62,15 +62,22 @@ export interface Config {
   /** Payload bytes of a leader's unapplied tail; beyond, proposals are dropped. Default 256 MiB. */
   readonly maxUncommittedBytes?: number;
   /**
-   * The byte budget for entries in memory (src/core/raft/DESIGN.md#the-log-in-memory). Default 64
-   * MiB.
+   * The limit on applied and durable entries in memory (src/core/raft/DESIGN.md#the-log-in-memory).
+   * Default 64 MiB.
    */
   readonly logBytes?: number;
+  /** So many of those stay although no reader needs them. Default: all. */
+  readonly tailEntries?: number;
   /**
    * Set this if the caller serves `Ready.logReads`. A follower that needs entries that are no
    * longer in memory then gets them from disk instead of a snapshot. Default false.
    */
   readonly readsLog?: boolean;
+  /**
+   * The term of an entry that has left memory, if the caller knows it. Without it, a leader goes back
+   * through a follower's conflicting entries one by one.
+   */
+  readonly storedTerm?: (index: Index) => Term | undefined;
   /** ReadIndex requests waiting on a leader; more are dropped. Default 4096. */
   readonly maxPendingReads?: number;
   /**

@@ -127,7 +127,7 @@ export function appliedTo(r: Raft, index: Index): void {
     // May be dropped while a transfer is going on; tried again at the next applied entry.
     proposeConfChange(r, EntryType.ConfChangeV2, emptyBytes);
   }
-  r.log.trim();
+  r.trimLog();
 }
 
 /** Applies a committed conf change. An invalid one is logged and skipped. */
@@ -171,7 +171,9 @@ export function handleAppendResponse(r: Raft, pr: Progress, m: Message): void {
   if (m.reject) {
     // Skip our entries whose term is higher than the follower's at the hint. They cannot match.
     const hint =
-      m.logTerm > 0 ? r.log.findConflictByTerm(m.rejectHint, m.logTerm).index : m.rejectHint;
+      m.logTerm > 0
+        ? r.log.findConflictByTerm(m.rejectHint, m.logTerm, r.storedTerm).index
+        : m.rejectHint;
     if (!pr.maybeDecrease(m.index, hint)) return;
     if (pr.state === "replicate") pr.becomeProbe();
     r.maybeSendAppend(pr, true);

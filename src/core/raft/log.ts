@@ -4,7 +4,7 @@ import { replaceMemberAdvice } from "../../lib/advice.ts";
 import { AssertionError, assert } from "../../lib/assert.ts";
 import { emptyBytes } from "../../lib/bytes/bytes.ts";
 import type { Index, Term } from "../types.ts";
-import { PackedEntries } from "./packed-entries.ts";
+import type { Config } from "./config.ts";
 import { type Entry, EntryType, type Snapshot } from "./types.ts";
 
 /**
@@ -42,7 +42,7 @@ export function sliceBytes(
 /** `termAt` returns this for an index outside the log in memory. */
 export const unknownTerm = -1 as Term;
 
-/** Replaces a packed or cut entry until the array is shifted, so that its buffer is freed. */
+/** Replaces a dropped entry until the array is shifted, so that its buffer is freed. */
 const hole: Entry = {
   term: 0 as Term,
   index: 0 as Index,
@@ -74,21 +74,20 @@ const asIndex = (n: number): Index => n as Index;
  * the last one that may be applied before it is durable. Replacing a
  * follower's uncommitted tail lowers all three, and also the claims of pending Readys
  * (src/core/raft/DESIGN.md#durability).
- *
- * `trim` packs the entries that are applied and durable. These are never replaced.
  */
 export class RaftLog {
   readonly #budget: number;
   readonly #maxApplyingBytes: number;
-  /** The entries [firstIndex, #packed.nextIndex). */
-  readonly #packed: PackedEntries;
-  /** #entries[i] has index #origin + i; below #packed.nextIndex there are holes. */
+  /** #entries[i] has index #origin + i; below #first there are holes. */
   #entries: Entry[];
   #origin: Index;
   #first: Index;
   /** Term of the entry at firstIndex - 1. */
   #prevTerm: Term;
   #bytes = 0;
+  /** `trim` has counted the entries up to this index in #finishedBytes. */
+  #finished: number;
+  #finishedBytes = 0;
   #committed: Index;
   #applying: Index;
   #applied: Index;
@@ -111,7 +110,7 @@ export class RaftLog {
     this.#maxApplyingBytes = limits.maxApplyingBytes;
     this.#origin = this.#first = asIndex(base.index + 1);
     this.#prevTerm = base.term;
-    this.#packed = new PackedEntries(this.#first, limits.budget);
+    this.#finished = base.index;
     this.#entries = [...entries];
     for (let i = 0; i < entries.length; i++) {
       const e = entries[i] as Entry;
@@ -129,7 +128,6 @@ export class RaftLog {
     this.#committed = marks.committed;
     this.#applying = this.#applied = marks.applied;
     this.#handed = this.#stable = last;
-    this.trim();
   }
 
   get firstIndex(): Index {
@@ -160,11 +158,10 @@ export class RaftLog {
 
   /** The term of the entry at `index`, or unknownTerm. */
   termAt(index: Index): Term {
-    if (index >= this.#packed.nextIndex) {
+    if (index >= this.#first) {
       const e = this.#entries[index - this.#origin];
       return e === undefined ? unknownTerm : e.term;
     }
-    if (index >= this.#first) return this.#packed.termAt(index);
     return index === this.#first - 1 ? this.#prevTerm : unknownTerm;
   }
 
@@ -211,12 +208,17 @@ export class RaftLog {
 
   /**
    * The largest index at or below `index` whose term is at most `term`; used by both sides to
-   * skip whole terms while looking for the point where two logs meet (etcd log.go). A cut entry
-   * counts as a possible match, with term 0.
+   * skip whole terms while looking for the point where two logs meet (etcd log.go). An entry whose
+   * term is not known counts as a possible match, with term 0.
    */
-  findConflictByTerm(index: Index, term: Term): { index: Index; term: Term } {
+  findConflictByTerm(
+    index: Index,
+    term: Term,
+    storedTerm?: Config["storedTerm"],
+  ): { index: Index; term: Term } {
     for (let i = index as number; i > 0; i--) {
-      const ours = this.termAt(asIndex(i));
+      const stored = i < this.#first ? storedTerm?.(asIndex(i)) : undefined;
+      const ours = stored ?? this.termAt(asIndex(i));
       if (ours === unknownTerm) return { index: asIndex(i), term: 0 as Term };
       if (ours <= term) return { index: asIndex(i), term: ours };
     }
@@ -225,17 +227,7 @@ export class RaftLog {
 
   /** Entries from `from` (at least firstIndex) on, at most `maxBytes` but at least one. */
   slice(from: Index, to: Index, maxBytes: number): Entry[] {
-    if (from >= this.#packed.nextIndex) {
-      return sliceBytes(this.#entries, from - this.#origin, to - this.#origin + 1, maxBytes);
-    }
-    const entries: Entry[] = [];
-    for (let i = from, bytes = 0; i <= to; i++) {
-      const e = i < this.#packed.nextIndex ? this.#packed.entryAt(i) : this.#unpackedAt(i);
-      bytes += entryBytes(e);
-      if (bytes > maxBytes && i > from) break;
-      entries.push(e);
-    }
-    return entries;
+    return sliceBytes(this.#entries, from - this.#origin, to - this.#origin + 1, maxBytes);
   }
 
   /** Raises the commit index; never lowers it. */
@@ -317,7 +309,7 @@ export class RaftLog {
     const from = Math.max(this.#applied + 1, this.#first);
     const to = Math.min(index, this.#applying);
     for (let i = from; i <= to; i++) {
-      const size = this.#unpackedAt(i).data.length;
+      const size = this.#at(i).data.length;
       payload += size;
       this.#applyingBytes -= size + entryOverheadBytes;
     }
@@ -333,9 +325,9 @@ export class RaftLog {
   restore(snapshot: Snapshot): void {
     const { index, term } = snapshot.metadata;
     this.#entries = [];
-    this.#bytes = 0;
+    this.#bytes = this.#finishedBytes = 0;
     this.#origin = this.#first = asIndex(index + 1);
-    this.#packed.dropBelow(this.#first);
+    this.#finished = index;
     this.#prevTerm = term;
     this.#committed = index;
     this.#handed = index;
@@ -345,25 +337,27 @@ export class RaftLog {
     this.#snapshotHanded = false;
   }
 
-  /** Drops the entries up to `index` that are applied and durable. */
-  compactTo(index: Index): void {
-    this.#drop(Math.min(index, this.#applied, this.#stable), 0);
-    this.#shift();
-  }
-
-  /** Drops applied and durable entries while the log is over its budget, and packs the others. */
-  trim(): void {
-    const to = Math.min(this.#applied, this.#stable);
-    this.#drop(to, this.#budget);
-    while (this.#packed.nextIndex <= to) {
-      const slot = this.#packed.nextIndex - this.#origin;
-      this.#packed.push(this.#entries, slot);
-      this.#entries[slot] = hole;
+  /**
+   * Drops the finished entries up to `index`, and more while they exceed the budget. An entry is
+   * finished when it is applied and durable.
+   */
+  trim(index: number): void {
+    const finished = Math.min(this.#applied, this.#stable);
+    while (this.#finished < finished) this.#finishedBytes += entryBytes(this.#at(++this.#finished));
+    while (
+      this.#first <= finished &&
+      (this.#first <= index || this.#finishedBytes > this.#budget)
+    ) {
+      const entry = this.#at(this.#first);
+      this.#bytes -= entryBytes(entry);
+      this.#finishedBytes -= entryBytes(entry);
+      this.#prevTerm = entry.term;
+      this.#entries[this.#first++ - this.#origin] = hole;
     }
     this.#shift();
   }
 
-  #unpackedAt(index: number): Entry {
+  #at(index: number): Entry {
     return this.#entries[index - this.#origin] as Entry;
   }
 
@@ -385,27 +379,11 @@ export class RaftLog {
     for (const claim of this.#claims) if (claim.last > last) claim.last = last;
   }
 
-  /** Drops the oldest entries, up to `to`, while the log has more than `keptBytes`. */
-  #drop(to: number, keptBytes: number): void {
-    const packed = this.#packed;
-    let first = this.#first;
-    for (; first <= to && this.#bytes > keptBytes; first++) {
-      const size =
-        first < packed.nextIndex ? packed.sizeAt(first) : this.#unpackedAt(first).data.length;
-      this.#bytes -= size + entryOverheadBytes;
-    }
-    if (first === this.#first) return;
-    this.#prevTerm = this.termAt(asIndex(first - 1));
-    for (let i = packed.nextIndex; i < first; i++) this.#entries[i - this.#origin] = hole;
-    packed.dropBelow(first);
-    this.#first = first;
-  }
-
   /** Shifts the array when at least half of it are holes: each entry moves O(1) times. */
   #shift(): void {
-    const holes = this.#packed.nextIndex - this.#origin;
+    const holes = this.#first - this.#origin;
     if (holes < 64 || holes * 2 < this.#entries.length) return;
     this.#entries = this.#entries.slice(holes);
-    this.#origin = this.#packed.nextIndex;
+    this.#origin = this.#first;
   }
 }

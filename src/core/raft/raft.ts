@@ -14,6 +14,7 @@ import { entryBytes, RaftLog, sliceBytes, unknownTerm } from "./log.ts";
 import type { Progress } from "./progress.ts";
 import { ReadOnly } from "./read-only.ts";
 import type { LogPart, LogRead, RaftState, ReadState } from "./ready.ts";
+import { Retention } from "./retention.ts";
 import { Tracker } from "./tracker.ts";
 import { type Entry, EntryType, type Message, MessageType } from "./types.ts";
 
@@ -50,6 +51,8 @@ export class Raft {
   readonly id: MemberId;
   readonly limits: RaftLimits;
   readonly decodeConfChange: Config["decodeConfChange"];
+  readonly storedTerm: Config["storedTerm"];
+  readonly retention: Retention;
   readonly log: RaftLog;
   readonly tracker: Tracker;
 
@@ -101,6 +104,8 @@ export class Raft {
     this.id = config.id;
     this.limits = limits;
     this.decodeConfChange = config.decodeConfChange;
+    this.storedTerm = config.storedTerm;
+    this.retention = new Retention(config.tailEntries ?? Infinity, limits.electionTicks);
     this.#random = config.random;
     this.#sink = config.log;
     const { hardState, confState, base, entries, applied } = config.boot;
@@ -129,6 +134,13 @@ export class Raft {
     this.term = Math.max(hardState.term, this.log.lastTerm) as Term;
     this.vote = this.term === hardState.term ? hardState.vote : noMember;
     this.becomeFollower(this.term, noMember);
+    this.trimLog();
+  }
+
+  /** Drops the applied and durable entries that need not stay in memory. */
+  trimLog(): void {
+    const followers = this.state === "leader" ? this.tracker.members : [];
+    this.log.trim(this.retention.droppable(this.log, followers));
   }
 
   get isLearner(): boolean {

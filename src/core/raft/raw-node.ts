@@ -75,7 +75,10 @@ export class RawNode {
 
   /** One tick of the logical clock; elections and heartbeats count in ticks. */
   tick(): void {
-    tick(this.#raft);
+    const r = this.#raft;
+    tick(r);
+    r.retention.tick(r.log.applied);
+    r.trimLog();
   }
 
   /** Campaigns now, as if the election timeout had passed (without the wait, with pre-vote). */
@@ -242,7 +245,7 @@ export class RawNode {
     r.log.settle();
     for (const m of oldest.selfVotes) step(r, m);
     acknowledgeSelf(r);
-    r.log.trim();
+    r.trimLog();
   }
 
   /**
@@ -274,12 +277,14 @@ export class RawNode {
     appliedTo(this.#raft, index);
   }
 
-  /**
-   * Drops applied, durable entries up to `index` from memory. `Config.logBytes` also does this
-   * automatically.
-   */
+  /** Drops applied, durable entries up to `index` from memory, even if a reader needs them. */
   compactTo(index: Index): void {
-    this.#raft.log.compactTo(index);
+    this.#raft.log.trim(index);
+  }
+
+  /** Says that the caller will soon `read` the entries after `index`. Infinity withdraws that. */
+  willRead(index: number): void {
+    this.#raft.retention.callerAfter = index;
   }
 
   /** Reads entries of the log from memory. Undefined if some of them have left it. */

@@ -41,8 +41,8 @@ const stopMs = { others: 300, confirm: 300, send: 1400 };
 
 export class Archive {
   readonly holds: Holds;
-  /** The number of open Follow streams. */
-  streams = 0;
+  /** The open Follow streams, each with the index of the last entry that it has read. */
+  readonly #streams = new Set<{ readIndex: number }>();
   readonly #deps: ArchiveParts;
   readonly #log: AppliedLog;
   /** Undefined until an archiver has come. A member that is not archived records nothing. */
@@ -72,6 +72,11 @@ export class Archive {
     this.#commitIndex = options.node.commitIndex;
     this.#awakeMs = options.clock.nowMs();
     if (!this.holds.isEmpty) this.#timesFromNow();
+  }
+
+  /** The number of open Follow streams. */
+  get streams(): number {
+    return this.#streams.size;
   }
 
   /** Call this before Raft's messages tell any other member of a new commit index. */
@@ -188,7 +193,8 @@ export class Archive {
     const { usual, min, max } = periodsMs;
     const periodMs = Math.min(Math.max(request.periodMs || usual, min), max);
     const times = this.#timesFromNow();
-    this.streams++;
+    const stream = { readIndex: request.after?.index ?? 0 };
+    this.#streams.add(stream);
     try {
       const after = request.after ?? quoinpb.newPosition();
       const theirs = request.ignoreChecksum ? { ...after, checksum: 0, prior: 0 } : after;
@@ -200,6 +206,8 @@ export class Archive {
         const batch = await this.#batch(last, times);
         if (batch.format > request.format) throw new EtcdError("ArchiverTooOld");
         last = batch.last as quoinpb.Position;
+        stream.readIndex = last.index;
+        this.#announceReads();
         yield batch;
         const isBehind = last.index < goal || this.#owesHandover(last.index);
         if (isBehind) await new Promise<void>((resolve) => this.#deps.clock.soon(resolve));
@@ -207,8 +215,15 @@ export class Archive {
         else await this.#nextPeriod(periodMs, signal, last.index);
       }
     } finally {
-      if (--this.streams === 0) this.#onNoStream?.();
+      this.#streams.delete(stream);
+      this.#announceReads();
+      if (this.streams === 0) this.#onNoStream?.();
     }
+  }
+
+  /** Keeps the next entries of the streams in memory, so that they need not be read from the WAL. */
+  #announceReads(): void {
+    this.#deps.node.willRead(Math.min(...Array.from(this.#streams, (it) => it.readIndex)));
   }
 
   #owesHandover(sent: number): boolean {

@@ -19,9 +19,13 @@ import { Wal, type WalContents, type WalSnapshot } from "../../storage/wal/index
 import { StateMachine } from "../apply/state-machine.ts";
 import { heldHistories, pastWithHolds, storeHolds } from "../archive/holds.ts";
 import { BootError } from "../errors.ts";
-import { type MemberOptions, type MemberPorts, minLeaseTtlSeconds } from "../options.ts";
+import {
+  logBudgets,
+  type MemberOptions,
+  type MemberPorts,
+  minLeaseTtlSeconds,
+} from "../options.ts";
 import { memberDir, snapDirOf, walDirOf } from "../paths.ts";
-import { defaultLogBytes } from "../raft/raft-node.ts";
 import { isLarge } from "../snapshots/index-checkpoints.ts";
 import { importReceived, openBackend, openReceived, type Received } from "../snapshots/install.ts";
 import { type LoadedIndex, loadIndex } from "../snapshots/load-index.ts";
@@ -95,14 +99,14 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
   let engine = { dir, backend: await openBackend(o, p, dir) };
   const isRestored = await refuseOldLog(o, p, engine.backend.meta);
   const { appliedIndex: reached } = engine.backend.meta;
-  const logBytes = o.raftLogBytes ?? defaultLogBytes;
+  const { memoryBytes, backlogBytes } = logBudgets(o);
   const { wal, contents: found } = await Wal.open(
     {
       ...walOptions(p),
       readsOldEntries: histories.length > 0,
-      appliedBytes: logBytes,
+      appliedBytes: memoryBytes,
       // --force-new-cluster examines every entry that is not applied.
-      committedBytes: o.forceNewCluster === true ? undefined : (o.replayAboveBytes ?? logBytes),
+      committedBytes: o.forceNewCluster === true ? undefined : (o.replayAboveBytes ?? backlogBytes),
     },
     walDir,
     (valid) => chooseMarker(valid, reached, snapshotter, snapDir),

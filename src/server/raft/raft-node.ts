@@ -7,38 +7,36 @@ import {
 } from "../../core/raft/index.ts";
 import type { MemberId } from "../../core/types.ts";
 import { raftpb } from "../../proto/index.ts";
-import { electionTicks, type MemberOptions, type MemberPorts } from "../options.ts";
+import type { Wal } from "../../storage/wal/index.ts";
+import { electionTicks, logBudgets, type MemberOptions, type MemberPorts } from "../options.ts";
 import type { SlowDiskLimits } from "./raft-loop.ts";
 
-/** Allows several messages in flight, however small the log in memory is. */
-const leastInflightBytes = 8 << 20;
+/** A next leader has so many entries for a follower that is slightly behind, without reading its WAL. */
+const tailEntries = 64;
 /** A follower with a slow disk gets new entries while it syncs. Half of what a peer's queue holds. */
 const aheadMessages = 2048;
-export const defaultLogBytes = 64 << 20;
 
 /** A member that runs further ahead would only let its own clients write more than its disk can take. */
 const aheadBytesMax = 8 << 20;
 
 export function slowDiskLimits(options: MemberOptions): SlowDiskLimits | undefined {
-  const { stepAside, diskBudget, raftLogBytes = defaultLogBytes } = options;
+  const { stepAside, diskBudget } = options;
   if (stepAside !== true) return undefined;
   return {
     aheadBytes: Math.min(aheadBytesMax, (diskBudget?.segmentBytes ?? Infinity) / 4),
     aheadMessages,
-    logBytes: 3 * Math.max(raftLogBytes, leastInflightBytes),
+    logBytes: 3 * logBudgets(options).backlogBytes,
   };
 }
 
 export function createRaftNode(
   id: MemberId,
-  boot: BootState,
+  { boot, wal }: { readonly boot: BootState; readonly wal: Pick<Wal, "termAt"> },
   options: MemberOptions,
   ports: MemberPorts,
 ): RawNode {
   const logger = ports.logger.child({ component: "raft" });
-  const { raftLogBytes = defaultLogBytes, diskBudget } = options;
-  // Entries in flight to a follower use memory in addition to the log.
-  const inflightBytes = Math.max(raftLogBytes, leastInflightBytes);
+  const { memoryBytes, backlogBytes } = logBudgets(options);
   return new RawNode({
     id,
     random: ports.random,
@@ -47,9 +45,11 @@ export function createRaftNode(
     heartbeatTicks: 1,
     preVote: options.preVote,
     readsLog: true,
-    logBytes: raftLogBytes,
+    storedTerm: (index) => wal.termAt(index),
+    logBytes: memoryBytes,
+    tailEntries,
     // Assume that the followers' disks are as large as this one.
-    maxInflightBytes: Math.min(inflightBytes, diskBudget?.inflightBytes ?? inflightBytes),
+    maxInflightBytes: Math.min(backlogBytes, options.diskBudget?.inflightBytes ?? backlogBytes),
     ...(options.stepAside === true ? { maxInflightMessages: aheadMessages } : {}),
     decodeConfChange,
     log: (msg, fields) => logger.info(msg, fields),

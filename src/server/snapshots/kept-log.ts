@@ -1,10 +1,11 @@
 /**
- * Decides how much of the log a leader keeps on disk for followers that are catching up. Raft reads
+ * Decides how much of the log stays on disk for followers that return or are catching up. Raft reads
  * those entries through Ready.logReads. See src/server/snapshots/DESIGN.md#keeping-the-log-for-followers.
  */
 import type { ProgressStatus, Status } from "../../core/raft/index.ts";
 import { hexId, type MemberId } from "../../core/types.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
+import type { DiskBudget } from "../disk-budget.ts";
 
 /** How long the log is kept for a member that is silent (etcd's releaseDelayAfterSnapshot). */
 const silenceMs = 30_000;
@@ -12,6 +13,8 @@ const silenceMs = 30_000;
 const standstillMs = 10_000;
 /** The log grows this much between two cuts anyway. */
 const usualBytesMin = 256 << 20;
+/** A small disk has room for a state of this share (src/server/space/DESIGN.md#small-disks). */
+const quotaShare = 1 / 4;
 /** How often the disk's free space is read. */
 const freeBytesMs = 1_000;
 
@@ -20,8 +23,11 @@ interface KeptLogOptions {
   readonly logger: Logger;
   readonly status: () => Status;
   readonly isLeader: () => boolean;
+  readonly hasPeers: () => boolean;
   /** Size of the log from this index on. */
   readonly bytesFrom: (index: number) => number;
+  /** The lowest index from which the log has at most this size. */
+  readonly indexWithin: (bytes: number) => number;
   /** Estimates the size of a snapshot, for followers that have not been sent one. */
   readonly stateBytes: () => number;
   /** Free space of the log's disk. */
@@ -30,8 +36,10 @@ interface KeptLogOptions {
   readonly catchupEntries: number;
   /** The limit on the kept log is at least this, even for a small snapshot. Default: 256 MiB. */
   readonly bytesMin?: number | undefined;
-  /** Size of the log's disk; undefined: it is large. */
-  readonly diskBytes?: number | undefined;
+  /** The size of the recent log, if the disk has room for it. */
+  readonly recentBytes: number;
+  /** Undefined on a large disk. */
+  readonly diskBudget?: Pick<DiskBudget, "sizeBytes" | "segmentBytes"> | undefined;
 }
 
 /** A snapshot on its way to a member. */
@@ -74,6 +82,26 @@ export class KeptLog {
     this.#deps = options;
   }
 
+  /** Where a cut puts its marker: before the catch-up entries, as far as they are in the recent log. */
+  catchupFrom(applied: number): number {
+    return Math.max(applied - this.#deps.catchupEntries, this.#recentAfter());
+  }
+
+  /**
+   * Where the log begins that stays for a follower that returns. Every member with peers keeps it, since
+   * any may be the leader by then. It lacks the first entry, because a snapshot serves a new member faster.
+   */
+  recentFrom(): number {
+    return this.#deps.hasPeers() ? Math.max(1, this.#recentAfter()) : Number.POSITIVE_INFINITY;
+  }
+
+  /** On a small disk, the recent log gives way to the state, down to one segment. */
+  #recentAfter(): number {
+    const { recentBytes, diskBudget: disk, stateBytes, indexWithin } = this.#deps;
+    const room = disk && Math.max(disk.segmentBytes, disk.sizeBytes * quotaShare - stateBytes());
+    return indexWithin(Math.min(recentBytes, room ?? recentBytes)) - 1;
+  }
+
   /**
    * The lowest index that a follower needs, or Infinity. Entries below `released` are already
    * deleted. A follower that needs those is ignored until it gets a snapshot.
@@ -93,8 +121,9 @@ export class KeptLog {
     if (kept <= this.#allowed(follower, kept)) return;
     // Its next snapshot is at this index or above.
     follower.givenUp = applied;
-    // Raft may hold more in memory than a small disk keeps. The follower can continue from memory.
-    if (this.#deps.diskBytes !== undefined && needs >= this.#deps.status().firstIndex - 1) return;
+    // On a small disk, the follower may still go on from the recent log, or from Raft's memory.
+    const stays = Math.min(this.recentFrom(), this.#deps.status().firstIndex - 1);
+    if (this.#deps.diskBudget !== undefined && needs >= stays) return;
     this.#deps.logger.warn("too much of the log is kept for a member: it gets a new snapshot", {
       "remote-peer-id": hexId(id),
       "snapshot-index": needs,
@@ -155,7 +184,7 @@ export class KeptLog {
 
   /** About half of what a small disk has left while the engine rewrites the state. */
   #spareBytes(): number {
-    const { diskBytes = Number.POSITIVE_INFINITY } = this.#deps;
+    const diskBytes = this.#deps.diskBudget?.sizeBytes ?? Number.POSITIVE_INFINITY;
     return Math.max(diskBytes / 16, diskBytes / 3 - this.#deps.stateBytes());
   }
 
@@ -186,7 +215,7 @@ export class KeptLog {
       const follower = this.#followerOf(p.id);
       if (p.recentActive) follower.lastActiveMs = now;
       if (p.state === "snapshot") follower.isCatchingUp = true;
-      else if (isInStep(p, status, this.#deps.catchupEntries)) follower.isCatchingUp = false;
+      else if (this.#isInStep(p, status.applied)) follower.isCatchingUp = false;
       if (!follower.isCatchingUp) continue;
       const needs = needsFrom(p);
       if (needs < released || needs < follower.givenUp) continue;
@@ -197,6 +226,12 @@ export class KeptLog {
     }
     if (this.#followers.size >= status.progress.length) this.#forget(status);
     return lowest;
+  }
+
+  /** Whether the follower is close enough that a normal cut keeps what it needs. */
+  #isInStep(p: ProgressStatus, applied: number): boolean {
+    const stays = Math.max(0, applied - this.catchupFrom(applied));
+    return p.state === "replicate" && applied - p.match <= stays / 2;
   }
 
   /** Drops the records of removed members. */
@@ -221,19 +256,6 @@ export class KeptLog {
     }
     return follower;
   }
-}
-
-/**
- * Whether the follower is close enough that a normal cut keeps what it needs. A cut keeps the
- * catch-up entries, or the entries in memory if those are fewer.
- */
-function isInStep(
-  p: ProgressStatus,
-  { applied, firstIndex }: Status,
-  catchupEntries: number,
-): boolean {
-  const stays = Math.min(catchupEntries, applied - firstIndex + 1);
-  return p.state === "replicate" && applied - p.match <= stays / 2;
 }
 
 /** The index after which the follower's log continues. Raft needs that entry's term too. */

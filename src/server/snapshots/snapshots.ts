@@ -48,8 +48,6 @@ interface SnapshotsOptions {
   readonly holds: Pick<Holds, "floor" | "check">;
   /** The log begins above this index. */
   readonly base: number;
-  /** The first entry that Raft still has in memory. */
-  readonly firstIndex: () => number;
   readonly commitIndex: () => number;
 }
 
@@ -110,7 +108,7 @@ export class Snapshots {
    * the entries.
    */
   #releasedAt: number;
-  /** Number of segments left by the last cut. Segments found at the start count as new. */
+  /** The fewest segments since the end of the last cut. Segments found at the start count as new. */
   #segmentsKept = 1;
   #receiving = false;
   readonly #unused: UnusedSnapshots;
@@ -182,11 +180,10 @@ export class Snapshots {
       this.#deps.wal.segmentCount >= this.#segmentsKept + segmentsBetweenCuts ||
       this.#isOverBudget();
     if (!enough || applied === this.#cutAt) return;
-    // The start's replay still reads the log, and the terms of its entries are not known.
-    if (applied < this.#deps.firstIndex() - 1) return;
     this.#cutAt = applied;
     this.#cutMs = nowMs;
     this.#cutSavedBytes = this.#deps.wal.savedBytes - this.#deps.wal.bytesFrom(applied);
+    this.#segmentsKept = Number.POSITIVE_INFINITY;
     this.#work(this.#cut());
   }
 
@@ -205,7 +202,7 @@ export class Snapshots {
     this.#cutting = cutting
       .catch((error: unknown) => this.#deps.ports.onFatal(errorOf(error)))
       .finally(() => {
-        this.#segmentsKept = this.#deps.wal.segmentCount;
+        this.#segmentsKept = Math.min(this.#segmentsKept, this.#deps.wal.segmentCount);
         this.#cutting = undefined;
       });
   }
@@ -225,18 +222,11 @@ export class Snapshots {
     const { state, wal, snapshotter, options } = this.#deps;
     const confState = state.backend.meta.confState;
     const fence = await state.backend.fence();
-    // Keep the catch-up entries, but no more than Raft still has in memory.
-    const keptFrom = Math.max(
-      this.#deps.applier.appliedIndex - options.snapshotCatchupEntries,
-      this.#deps.firstIndex() - 1,
-    );
-    // A small disk may lack space for them. Slightly slow followers then get them from memory.
-    const { diskBudget } = options;
-    const isTight = diskBudget !== undefined && wal.bytesFrom(keptFrom) > diskBudget.segmentBytes;
+    const keptFrom = this.#deps.keptLog.catchupFrom(this.#deps.applier.appliedIndex);
     // After an install, entries may be applied while the write of their commit index is queued.
     const safe = Math.min(fence, wal.savedCommit);
     this.#cutAt = Math.min(this.#cutAt, safe);
-    const at = index(isTight ? safe : Math.max(0, Math.min(safe, keptFrom)));
+    const at = index(Math.max(0, Math.min(safe, keptFrom)));
     if (at <= this.#markerAt || confState === undefined) return;
     const term = wal.termAt(at);
     assert(term !== undefined, `the log lacks the applied entry ${at}`);
@@ -258,8 +248,9 @@ export class Snapshots {
   }
 
   #releasable(): number {
-    const unneeded = Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt));
-    return Math.min(unneeded, this.#deps.holds.floor());
+    const { keptLog, holds } = this.#deps;
+    const needed = Math.min(keptLog.recentFrom(), keptLog.floor(this.#releasedAt), holds.floor());
+    return Math.min(this.#markerAt, needed);
   }
 
   async #release(): Promise<void> {

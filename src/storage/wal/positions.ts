@@ -111,6 +111,11 @@ export class EntryPositions {
     return this.#positions[this.#slotOf(index)];
   }
 
+  /** The lowest index with a position that passes `test`. All higher ones must pass it too. */
+  lowest(test: (index: number) => boolean): number | undefined {
+    return this.#positions[this.#firstSlot(test)]?.index;
+  }
+
   #beginAt(after: number, term: Term | undefined): void {
     this.#after = after;
     this.#term = term;
@@ -118,13 +123,17 @@ export class EntryPositions {
 
   /** The last position at or before `index`; -1 when there is none. */
   #slotOf(index: number): number {
+    return this.#firstSlot((other) => other > index) - 1;
+  }
+
+  #firstSlot(test: (index: number) => boolean): number {
     let low = 0;
     let high = this.#positions.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#positions[middle] as EntryPosition).index <= index) low = middle + 1;
-      else high = middle;
+      if (test((this.#positions[middle] as EntryPosition).index)) high = middle;
+      else low = middle + 1;
     }
-    return low - 1;
+    return low;
   }
 }

@@ -10,6 +10,7 @@ import { decodeMetadata, RecordType } from "./format.ts";
 import { EntryPositions } from "./positions.ts";
 import { type LogEnd, type ScanPlace, scanLog } from "./scan.ts";
 import { checkSequence, listSegments, type SegmentName } from "./segments.ts";
+import { Terms } from "./terms.ts";
 import {
   type ChooseSnapshot,
   type WalContents,
@@ -40,6 +41,8 @@ export interface ReadLog {
   readonly lastIndex: number;
   /** Covers all entries in the segments, also those that `contents` leaves out. */
   readonly positions: EntryPositions;
+  /** Covers the entries from the chosen marker on. */
+  readonly terms: Terms;
 }
 
 /**
@@ -60,7 +63,8 @@ export async function readLog(
     log.take(type, data, bad, place),
   );
   const contents = await log.contents(dir, choose);
-  return { segments, contents, end, lastIndex: log.lastIndex, positions: log.positions };
+  const { lastIndex, positions, terms } = log;
+  return { segments, contents, end, lastIndex, positions, terms: terms.from(contents.snapshot) };
 }
 
 /** Reads only the member and cluster id, from the start of the oldest segment. */
@@ -91,6 +95,7 @@ export async function readMetadata(disk: Disk, dir: string): Promise<WalMetadata
 class Log {
   lastIndex = 0;
   readonly positions: EntryPositions;
+  terms = new Terms({ index: 0, term: 0 as Term });
   #metadata: WalMetadata | undefined;
   #hardState: HardState = { term: 0 as Term, vote: 0n as MemberId, commit: 0 as Index };
   readonly #markers: WalSnapshot[] = [];
@@ -212,6 +217,7 @@ class Log {
     const { shrink, appliedBytes = Infinity, committedBytes = Infinity } = this.#limits;
     this.#entries.push(shrink?.(entry) ?? entry);
     this.lastIndex = entry.index;
+    this.terms.note(entry);
     this.#newBytes += entryBytes(entry);
     if (this.#newBytes <= dropShare * Math.min(appliedBytes, committedBytes)) return;
     this.#newBytes = 0;
@@ -262,5 +268,6 @@ class Log {
     this.#restartAbove(marker.index, []);
     this.#received = marker.index;
     this.positions.restart(marker.index, marker.term);
+    this.terms = new Terms(marker);
   }
 }

@@ -29,6 +29,16 @@ export class Terms {
     this.#lastIndex = index;
   }
 
+  /** The terms from a marker on, whose own entry may not have been noted. */
+  from(marker: Position): Terms {
+    const terms = new Terms(
+      marker,
+      this.#starts.filter((start) => start.index > marker.index),
+    );
+    terms.#lastIndex = Math.max(marker.index, this.#lastIndex);
+    return terms;
+  }
+
   /** Forgets the terms that end below `index`. */
   release(index: number): void {
     const kept = this.#starts.findLastIndex((start) => start.index <= index);

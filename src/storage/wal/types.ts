@@ -31,7 +31,7 @@ export interface WalOptions {
   readonly observer?: WalObserver;
   /** Where a segment is cut; etcd's 64,000,000. Smaller on small disks. */
   readonly segmentBytes?: number;
-  /** Makes the entries that `open` finds readable too, also those below the marker. */
+  /** Makes the entries below the marker readable too. */
   readonly readsOldEntries?: boolean;
   /** Of the entries that the engine has applied, `open` returns only about this many bytes. */
   readonly appliedBytes?: number;

@@ -181,15 +181,15 @@ export class Wal {
       });
     }
     const files = await SegmentFiles.open(options, dir, log.segments, log.end.offset);
-    const lacksUnapplied = log.contents.base.index > Math.max(reached, log.contents.snapshot.index);
+    if (options.readsOldEntries !== true) log.positions.release(log.contents.snapshot.index);
     const state = {
       at: log.end.offset,
       crc: log.end.crc,
       lastIndex: log.lastIndex,
-      terms: new Terms(log.contents.base, log.contents.entries),
+      terms: log.terms,
       hardState: log.contents.hardState,
       lastConfChange: log.contents.entries.findLast(isConfChange)?.index,
-      positions: options.readsOldEntries === true || lacksUnapplied ? log.positions : undefined,
+      positions: log.positions,
     };
     const metadata = encodeMetadata(log.contents.metadata);
     const wal = new Wal(options, metadata, files, state);
@@ -277,12 +277,12 @@ export class Wal {
     return await readEntries(this.#options.disk, this.#files.dir, route, after, maxBytes);
   }
 
-  /** Earlier entries were released, or were saved before an `open` without `readsOldEntries`. */
+  /** Earlier entries were released, or were below the marker at an `open` without `readsOldEntries`. */
   get readableAfter(): number {
     return this.#positions.first;
   }
 
-  /** The term of an entry. It is known from the newest marker on, but not below the `base` of `open`. */
+  /** The term of an entry. It is known from the marker of `open` on, until the entry is released. */
   termAt(index: Index): Term | undefined {
     return this.#terms.at(index);
   }
@@ -297,6 +297,12 @@ export class Wal {
     let older = 0;
     for (; !this.#heads.has(seq); seq++) older += this.#files.segmentBytes;
     return older + this.#savedBytes - (this.#heads.get(seq) as number) - (from?.offset ?? 0);
+  }
+
+  /** About the lowest index from which the log has at most `bytes`. */
+  indexWithin(bytes: number): number {
+    const found = this.#positions.lowest((index) => this.bytesFrom(index) <= bytes);
+    return found ?? this.#lastIndex;
   }
 
   /** The size of the last segment at open, plus all bytes saved since. Never decreases. */

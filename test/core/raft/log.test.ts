@@ -37,10 +37,10 @@ describe("RaftLog", () => {
   test("trim() drops the oldest applied entries until the log is within its bytes", () => {
     const log = empty({ budget: 10_000 });
     push(log, 1000, 1, 36);
-    log.trim();
+    log.trim(0);
     assert.equal(log.firstIndex, 1, "nothing is applied yet");
     finish(log);
-    log.trim();
+    log.trim(0);
     assert.equal(log.bytes, 10_000);
     assert.equal(log.firstIndex, 901);
     assert.equal(log.termAt(at(900)), 1, "the term before the first entry is known");
@@ -48,12 +48,12 @@ describe("RaftLog", () => {
     push(log, 500, 2, 36);
     assert.equal(log.slice(at(1001), at(1500), 1 << 20).length, 500);
     finish(log);
-    log.trim();
+    log.trim(0);
     assert.equal(log.lastIndex, 1500);
     assert.equal(log.firstIndex, 1401);
   });
 
-  test("compactTo() goes no further than what is applied and durable", () => {
+  test("trim() goes no further than what is applied and durable", () => {
     const log = empty();
     push(log, 10);
     log.take();
@@ -61,7 +61,7 @@ describe("RaftLog", () => {
     log.commitTo(at(6));
     log.takeCommitted();
     log.appliedTo(at(4));
-    log.compactTo(at(9));
+    log.trim(9);
     assert.equal(log.firstIndex, 5);
   });
 

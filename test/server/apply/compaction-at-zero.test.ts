@@ -30,7 +30,7 @@ test("a restart keeps a compaction at revision 0, and invents none", async () =>
 
 test("a snapshot carries a compaction at revision 0", async () => {
   await using dir = await tempDir();
-  const small = { snapshotCount: 20, snapshotCatchupEntries: 5, raftLogBytes: 2000 };
+  const small = { snapshotCount: 20, snapshotCatchupEntries: 5, recentLogBytes: 2000 };
   await using cluster = new TestCluster(dir.path, small);
   const [leader] = await cluster.form(1);
   assert(leader);

@@ -61,7 +61,7 @@ test("the space returns although the caller has left, and a stop answers the oth
 
 test("a snapshot is installed meanwhile", async () => {
   await using dir = await tempDir();
-  const log = { snapshotCount: 20, snapshotCatchupEntries: 5, raftLogBytes: 1 };
+  const log = { snapshotCount: 20, snapshotCatchupEntries: 5, recentLogBytes: 1 };
   await using cluster = new TestCluster(dir.path, { ...log, electionMs: 5000 });
   const members = await cluster.form(3);
   const leader = await until("a leader", () => members.find((m) => m.isLeader));

@@ -12,6 +12,7 @@ test("a leader that stood still does not claim that its entries were committed a
     term: 1,
     commitIndex: 0,
     termAt: () => 1,
+    willRead: () => undefined,
     confState: () => ({ voters: [1n, 2n, 3n] }),
     status: () => ({ lastIndex: applier.appliedIndex + 1 }),
     read: ({ after, last }: { after: number; last: number }) => ({

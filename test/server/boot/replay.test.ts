@@ -7,12 +7,12 @@ import { test } from "node:test";
 import { boot, Member } from "../../../src/server/index.ts";
 import { get, memberOptions, memberPorts, put, startMember, tempDir } from "../rig.ts";
 
-const raftLogBytes = 200_000;
+const replayAboveBytes = 200_000;
 const writes = 100;
 
 /** Leaves 5 MB of log, and the engine from before them. */
 async function loseEngineWrites(dir: string) {
-  const options = memberOptions(join(dir, "data"), { raftLogBytes, snapshotCount: 1_000_000 });
+  const options = memberOptions(join(dir, "data"), { replayAboveBytes, snapshotCount: 1_000_000 });
   const engineDir = join(options.dataDir, "member", "snap", "db");
   await (await startMember(options)).stop();
   cpSync(engineDir, join(dir, "early"), { recursive: true });
@@ -32,14 +32,14 @@ async function assertWhole(member: Member): Promise<void> {
   }
 }
 
-test("a start holds no more of the log than a serving member, and applies all of it", async () => {
+test("a start holds only a part of the committed log, and applies all of it", async () => {
   await using dir = await tempDir();
   await using stack = new AsyncDisposableStack();
   const options = await loseEngineWrites(dir.path);
   const ports = memberPorts();
   const member = new Member(options, ports, await boot(options, ports));
   stack.defer(() => member.stop());
-  assert.ok(member.raftLogBytes < 2 * raftLogBytes, `${member.raftLogBytes} bytes`);
+  assert.ok(member.raftLogBytes < 2 * replayAboveBytes, `${member.raftLogBytes} bytes`);
   member.start();
   await new Promise<void>((resolve) => member.whenReady(resolve));
   await assertWhole(member);

@@ -275,7 +275,7 @@ for (const sender of ["Quoin's", "etcd's"]) {
     await using cluster = new TestCluster(dir.path, {
       snapshotCount: 20,
       snapshotCatchupEntries: 5,
-      raftLogBytes: 2000,
+      recentLogBytes: 2000,
     });
     cluster.wires.hasEtcdsSnapshots = sender === "etcd's";
     const members = await cluster.form(3);

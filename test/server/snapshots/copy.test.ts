@@ -22,7 +22,7 @@ test("a copy with a flipped bit is refused, and the next snapshot is etcd's file
   await using cluster = new TestCluster(dir.path, {
     snapshotCount: 20,
     snapshotCatchupEntries: 5,
-    raftLogBytes: 1,
+    recentLogBytes: 1,
     electionMs: 5000,
   });
   const members = await Promise.all(

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { ProgressStatus, Status } from "../../../src/core/raft/index.ts";
 import type { Index, MemberId } from "../../../src/core/types.ts";
 import type { Clock } from "../../../src/ports/index.ts";
+import { diskBudgetOf } from "../../../src/server/disk-budget.ts";
 import { KeptLog } from "../../../src/server/snapshots/kept-log.ts";
 import { silent } from "../rig.ts";
 
@@ -15,6 +16,10 @@ function leader(diskBytes?: number) {
     nowMs: 0,
     last: 0,
     firstIndex: 1,
+    hasPeers: true,
+    stateBytes: 100 * mib,
+    /** The WAL has no earlier entry. */
+    walFirst: 1,
     free: 2 ** 50,
     isLeader: true,
     warnings: [] as string[],
@@ -33,10 +38,13 @@ function leader(diskBytes?: number) {
     status,
     isLeader: () => world.isLeader,
     bytesFrom: (index) => world.last - index,
-    stateBytes: () => 100 * mib,
+    hasPeers: () => world.hasPeers,
+    indexWithin: (bytes) => Math.max(world.walFirst, world.last - bytes),
+    recentBytes: 64 * mib,
+    stateBytes: () => world.stateBytes,
     freeBytes: () => Promise.resolve(world.free),
     catchupEntries: 10,
-    diskBytes,
+    diskBudget: diskBudgetOf(diskBytes ?? 0),
   });
   const snapshotAt = (at: number) => {
     Object.assign(world.follower, { state: "snapshot", pendingSnapshot: at, next: at + 1 });
@@ -70,9 +78,9 @@ test("nothing is kept for a member that was in step and is away", () => {
   Object.assign(world.follower, { state: "replicate", match: 94 });
   assert.equal(kept.floor(0), 94, "it lacks more than stays anyway");
   world.follower.match = 95;
-  world.firstIndex = 92;
-  assert.equal(kept.floor(0), 95, "large entries have left the memory early");
-  world.firstIndex = 91;
+  world.walFirst = 92;
+  assert.equal(kept.floor(0), 95, "a cut keeps fewer large entries");
+  world.walFirst = 91;
   assert.equal(kept.floor(0), Number.POSITIVE_INFINITY);
   world.last = 1000;
   assert.equal(kept.floor(0), Number.POSITIVE_INFINITY);
@@ -178,4 +186,25 @@ test("a small disk keeps less, and a transfer goes on while its entries are in m
     assert.equal(kept.floor(0), Number.POSITIVE_INFINITY);
     assert.equal(transfer.signal.aborted, !isInMemory);
   }
+});
+
+test("a member with peers keeps 64 MiB of recent log, but not the first entry", () => {
+  const { world, kept } = leader();
+  world.isLeader = false;
+  world.last = 100;
+  assert.equal(kept.recentFrom(), 1);
+  world.last = 100 * mib;
+  assert.equal(kept.recentFrom(), 36 * mib - 1);
+  world.hasPeers = false;
+  assert.equal(kept.recentFrom(), Number.POSITIVE_INFINITY);
+});
+
+test("on a small disk the recent log gives way to the state, down to one segment", () => {
+  const { world, kept } = leader(1024 * mib);
+  world.last = 1000 * mib;
+  const keptMiB = [0, 192, 224, 256, 700].map((stateMiB) => {
+    world.stateBytes = stateMiB * mib;
+    return (world.last - 1 - kept.recentFrom()) / mib;
+  });
+  assert.deepEqual(keptMiB, [64, 64, 32, 8, 8]);
 });

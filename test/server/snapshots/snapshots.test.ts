@@ -109,7 +109,7 @@ test("the log is cut by its size too: few large entries do not fill the disk", a
   await using dir = await tempDir();
   const segments = async (): Promise<number> =>
     (await readdir(join(dir.path, "member", "wal"))).filter((n) => n.endsWith(".wal")).length;
-  const options = memberOptions(dir.path, { snapshotCount: 1_000_000, raftLogBytes: 10_000 });
+  const options = memberOptions(dir.path, { snapshotCount: 1_000_000, recentLogBytes: 10_000 });
   const member = await startMember(options, memberPorts({ walSegmentBytes: 20_000 }));
   const value = "x".repeat(5_000);
   // The cut runs concurrently with the writes, and deletes files when it finishes.

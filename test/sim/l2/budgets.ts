@@ -2,7 +2,9 @@
  * Checks what members use against their budgets: memory, disk, log, snapshots, time, and the work of
  * one turn. Exceeding a budget fails the run.
  */
+
 import type { Member } from "../../../src/server/index.ts";
+import { logBudgets } from "../../../src/server/options.ts";
 import type { World2 } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { snapDir, walDir } from "./options.ts";
@@ -136,7 +138,7 @@ export class Budgets {
         member.state.backend.tierBytes,
         swarm.tierBytes + tierBytesMin(swarm),
       ],
-      ["memory: Raft's log at rest", member.raftLogBytes, swarm.raftLogBytes],
+      ["memory: Raft's log at rest", member.raftLogBytes, logBudgets(member.options).memoryBytes],
       ["disk: engines at rest", count(/^db/), 1],
       ["disk: received snapshots at rest", count(/\.snap\.db/), 0],
       ["disk: log entries at rest", entries, swarm.snapshotCount + swarm.catchupEntries],
@@ -211,7 +213,7 @@ export class Budgets {
     const snapshotBytes = Math.max(this.#sentBytes.get(member) ?? 0, member.sizes.logicalBytes);
     const usual = Math.max(2 * (swarm.keptLogBytes ?? 256 << 20), 8 * snapshotBytes);
     const diskBytes = member.options.diskBudget?.sizeBytes ?? Number.POSITIVE_INFINITY;
-    const limit = Math.min(usual, diskBytes / 3);
+    const limit = Math.min(Math.max(usual, swarm.recentLogBytes), diskBytes / 3);
     const kept = bytesBelowMarker(host);
     const { writesStallUntilUs, readsStallUntilUs } = host.engines.faults;
     const isHeldUp =

@@ -96,7 +96,7 @@ export const families = {
   },
   damage: {
     adds: "bits flip, writes are lost or misdirected, files vanish, and old disks are put back",
-    seeds: [9, 14, 15, 16, 19, 25, 28, 30, 34, 37, 49].map((n) => `damage/${n}`),
+    seeds: [9, 14, 15, 16, 19, 25, 28, 30, 34, 37, 49, 1004].map((n) => `damage/${n}`),
     troubles: [
       "flipped bit in the log: refused",
       "misdirected write in the log: refused",
@@ -188,6 +188,17 @@ export const families = {
     adds: "a start holds almost no committed entry in memory, and reads the others from the log again",
     seeds: ["replay/1", "replay/2", "replay/behind/3", "replay/archive/4"],
     troubles: ["start with a replay"],
+  },
+  reread: {
+    adds: "followers and archivers get applied entries from a WAL that is slow, damaged or cut meanwhile",
+    seeds: ["reread/1", "reread/2", "reread/archive/3", "reread/archive/small/4"],
+    troubles: [
+      "log read for a follower",
+      "log read for an archiver",
+      "log read is slow",
+      "log read is damaged",
+      "log is cut during a read",
+    ],
   },
 } as const satisfies Record<string, Family>;
 

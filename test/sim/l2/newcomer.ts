@@ -25,7 +25,7 @@ const swarm: MemberSwarm = {
   catchupEntries: 1,
   tierBytes: 1 << 20,
   walSegmentBytes: 5_000,
-  raftLogBytes: 2_000,
+  recentLogBytes: 2_000,
   syncUs: 200,
   engineUs: 5_000,
   strict: false,

@@ -15,6 +15,7 @@ import { allKeys, differs } from "./compare.ts";
 import { damageDisks } from "./damage.ts";
 import { DiskTrouble } from "./disk-trouble.ts";
 import { startLeaseHolders } from "./lease-holders.ts";
+import { troubleLogReads } from "./log-reads.ts";
 import { troubleMachines } from "./machine-trouble.ts";
 import { MemberNemesis } from "./nemesis.ts";
 import { countCrossings } from "./old-age.ts";
@@ -95,6 +96,7 @@ export async function runMembers(
     const nemesis = new MemberNemesis(w);
     const disks = swarm.faults.has("disk") ? new DiskTrouble(w) : undefined;
     troubleMachines(w);
+    if (swarm.faults.has("reread")) troubleLogReads(w);
     await world.runAsync(
       Math.min(swarm.safetyUs, limitUs),
       () => world.events > swarm.safetyEvents,

@@ -25,7 +25,7 @@ export class Story {
       engineUs: 200,
       strict: false,
       snapshotCount: 10_000,
-      raftLogBytes: 64 << 20,
+      recentLogBytes: 64 << 20,
       walSegmentBytes: 1 << 20,
       ...settings,
     };

@@ -111,7 +111,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     keptLogBytes,
   }),
   // Members need snapshots often, and the others write quickly meanwhile.
-  slow: () => ({ voters: 3, snapshotCount: 5, catchupEntries: 1, raftLogBytes: 1, keys: 5 }),
+  slow: () => ({ voters: 3, snapshotCount: 5, catchupEntries: 1, recentLogBytes: 1, keys: 5 }),
   // Everything is slower, so that a long pause fits into a short run. Other pauses would end it.
   time: ({ faults, clients }) => ({
     faults: new Set([...faults, "lease" as const].filter((fault) => fault !== "pause")),
@@ -155,6 +155,12 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     faults: new Set([...faults, "crash"] as const),
     replayAboveBytes: random.pick([1, 2_000]),
   }),
+  reread: ({ faults, voters }, random) => ({
+    faults: new Set([...faults, "crash", "partition"] as const),
+    voters: Math.max(3, voters),
+    memoryLogBytes: random.pick([0, 300, 5_000]),
+    recentLogBytes: random.pick([3_000, 30_000, 64 << 20]),
+  }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -188,7 +194,7 @@ const fallingBehind = {
   electionMs: 200,
   snapshotCount: 5,
   catchupEntries: 1,
-  raftLogBytes: 1,
+  recentLogBytes: 1,
   keptLogBytes: 1,
   syncUs: 40_000,
   engineUs: 20_000,
@@ -202,7 +208,7 @@ const forScenes = ({ faults }: MemberSwarm): Partial<MemberSwarm> => ({
   voters: 3,
   snapshotCount: 20,
   catchupEntries: 1,
-  raftLogBytes: 1,
+  recentLogBytes: 1,
   walSegmentBytes: 1_000,
   safetyEvents: 5_000,
 });
@@ -233,7 +239,9 @@ export interface MemberSwarm {
   readonly checkpointRows?: number;
   readonly leaseCheckpoints?: MemberOptions["leaseCheckpoints"];
   readonly walSegmentBytes: number;
-  readonly raftLogBytes: number;
+  readonly recentLogBytes: number;
+  readonly memoryLogBytes?: number;
+  readonly backlogBytes?: number;
   readonly replayAboveBytes?: number;
   readonly keptLogBytes?: number;
   readonly writeBehind?: MemberOptions["writeBehind"];
@@ -286,7 +294,7 @@ export function memberSwarmOf(random: SimRandom): MemberSwarm {
     tierBytes: random.pick([1, 300_000, 1 << 20]),
     walSegmentBytes: random.pick([1_000, 5_000, 50_000]),
     // With a small budget, even a short absence makes a member need a snapshot.
-    raftLogBytes: random.pick([1, 2_000, 64 << 20]),
+    recentLogBytes: random.pick([1, 2_000, 64 << 20]),
     syncUs: random.pick([100, 1_000, 10_000]),
     engineUs: random.pick([50, 1_000, 20_000]),
     compaction: { batch: slices.pick([1, 2]), sleepMs: slices.pick([20, 50]) },

@@ -35,7 +35,7 @@ export class V2Scene {
       engineUs: 100,
       strict: false,
       snapshotCount: 10_000,
-      raftLogBytes: 64 << 20,
+      recentLogBytes: 64 << 20,
       walSegmentBytes: 10_000,
       faults: new Set(["v2" as const]),
       network: { ...calmNetwork, fifo: true },

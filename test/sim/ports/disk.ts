@@ -26,6 +26,8 @@ export interface DiskFaults {
   happened: number;
   /** Called for each write that `roomBytes` refuses. */
   onFull?: (path: string) => void;
+  /** Each read ends with this call, which may delay it, change its bytes or reject. */
+  onRead?: (path: string, bytes: Uint8Array) => Promise<void>;
   /** Added to the time of each sync. */
   slowUs?: number;
   /** While this is set, syncs wait in it. */
@@ -266,7 +268,9 @@ export class SimDisk implements Disk {
       },
       read: async (at, length) => {
         await this.#pause();
-        return inode.bytes.slice(at, at + length);
+        const bytes = inode.bytes.slice(at, at + length);
+        if (this.faults.onRead !== undefined) await this.faults.onRead(path, bytes);
+        return bytes;
       },
       size: async () => {
         await this.#pause();
@@ -346,6 +350,6 @@ export class SimDisk implements Disk {
 
 const partsOf = (path: string): string[] => path.split("/").filter((p) => p !== "" && p !== ".");
 
-function systemError(code: string, path: string): Error {
+export function systemError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code });
 }

@@ -139,7 +139,7 @@ test("Wal.read has nothing that was released", async () => {
   await wal.close();
 });
 
-test("Wal.read serves entries saved after an open or after a received snapshot", async () => {
+test("Wal.read serves the entries from before and after an open, until a snapshot replaces them", async () => {
   const { disk, wal } = await fresh();
   await wal.save(undefined, [entry(1, 1, "a"), entry(2, 3, "b")]);
   await wal.close();
@@ -149,7 +149,7 @@ test("Wal.read serves entries saved after an open or after a received snapshot",
     (valid) => valid[0] as WalSnapshot,
   );
   await again.save(undefined, [entry(3, 4, "c")]);
-  assert.equal(await again.read(wanted(1, 3, 100)), undefined);
+  assert.equal((await again.read(wanted(0, 3, 1000)))?.entries.length, 3);
   assert.deepEqual(plain(await again.read(wanted(2, 3, 100))), [3, [[3, 4, "c"]]]);
   await again.saveSnapshot(marker(3, 5), true);
   await again.save(undefined, [entry(4, 5, "d")]);

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { entryBytes, RaftLog, sliceBytes, unknownTerm } from "../../../src/core/raft/log.ts";
 import { type Entry, EntryType } from "../../../src/core/raft/types.ts";
 import { SimRandom } from "../../sim/random.ts";
@@ -92,7 +90,7 @@ class Comparison {
 
   #compact(): void {
     const to = this.#random.between(this.#base, this.#log.lastIndex);
-    this.#log.compactTo(at(to));
+    this.#log.trim(to);
     this.#model.splice(0, Math.min(to, this.#log.applied) - this.#base);
   }
 
@@ -106,16 +104,15 @@ class Comparison {
       metadata: { index, term, confState: { ...none, autoLeave: false } },
     });
     this.#model = [{ term, index, type: 0, data }];
-    this.#log.trim();
+    this.#log.trim(0);
     this.#log.take();
     this.#log.settle();
   }
 
   #trim(): void {
-    this.#log.trim();
-    while (this.#base < this.#log.applied && bytesOf(this.#model.slice(1)) > this.#budget) {
-      this.#model.shift();
-    }
+    this.#log.trim(0);
+    const applied = () => this.#model.slice(1, this.#log.applied - this.#base + 1);
+    while (bytesOf(applied()) > this.#budget) this.#model.shift();
   }
 
   #compare(): void {
@@ -143,68 +140,8 @@ class Comparison {
   }
 }
 
-test("a log that packs its entries into tiny chunks behaves like an array", () => {
+test("a log with a small budget behaves like an array", () => {
   for (let seed = 0; seed < 100; seed++) {
     assert.doesNotThrow(() => new Comparison(new SimRandom(`log/${seed}`)).run(), `seed ${seed}`);
   }
 });
-
-/** Appends, writes and applies entries with this data. */
-function applyAll(log: RaftLog, datas: readonly Uint8Array[]): void {
-  for (const data of datas) {
-    log.push({ term: termOf(1), index: at(log.lastIndex + 1), type: EntryType.Normal, data });
-  }
-  log.take();
-  log.settle();
-  log.commitTo(log.lastIndex);
-  log.takeCommitted();
-  log.appliedTo(log.lastIndex);
-  log.trim();
-}
-
-const viewsOf = (buffer: Uint8Array, count: number, size: number): Uint8Array[] =>
-  Array.from({ length: count }, (_, i) => buffer.subarray(i * size, (i + 1) * size));
-
-test("trim() copies large entries only if they would keep other bytes alive", () => {
-  const size = 64 << 10;
-  const copies = (count: number, bufferBytes: number): number => {
-    const log = emptyLog(64 << 20);
-    const whole = new Uint8Array(bufferBytes);
-    applyAll(log, viewsOf(whole, count, size));
-    const entries = log.slice(at(1), at(count), Number.POSITIVE_INFINITY);
-    return entries.filter((e) => e.data.buffer !== whole.buffer).length;
-  };
-  assert.equal(copies(1, size + 100), 0, "a request");
-  assert.equal(copies(8, 8 * size + 500), 0, "a message");
-  assert.equal(copies(2, 3 * size), 2, "a part of a buffer");
-  assert.equal(copies(100, 100 * size), 100, "a WAL segment");
-});
-
-setFlagsFromString("--expose-gc");
-const collect = runInNewContext("gc") as () => void;
-
-function memoryInUse(): { heap: number; buffers: number } {
-  // The second collection waits until the buffers of the first are freed.
-  collect();
-  collect();
-  return { heap: getHeapStatistics().used_heap_size, buffers: process.memoryUsage().arrayBuffers };
-}
-
-for (const size of [0, 300, 16_000, 70_000]) {
-  test(`a full log of ${size}-byte entries takes its budget, and frees it when it is cut`, () => {
-    const budget = 16 << 20;
-    const log = emptyLog(budget);
-    const before = memoryInUse();
-    const count = size > 1_000 ? 2 : 200;
-    while (log.firstIndex < log.lastIndex / 3 + 2) {
-      applyAll(log, viewsOf(new Uint8Array(3 * count * size), count, size));
-    }
-    const full = memoryInUse();
-    const used = { heap: full.heap - before.heap, buffers: full.buffers - before.buffers };
-    assert.ok(used.heap < 1 << 20, JSON.stringify(used));
-    assert.ok(used.buffers <= (budget * 32) / 31 + (1 << 20), JSON.stringify(used));
-    log.compactTo(log.lastIndex);
-    assert.ok(memoryInUse().buffers - before.buffers < 100_000);
-    assert.equal(log.bytes, 0);
-  });
-}
