@@ -8,8 +8,8 @@ export const familyMutants: readonly ServerMutant[] = [
     seed: "bare/behind/busy/slow/budgets/mutant/2",
     breaks: "the log is kept from a snapshot's index on until the member has it",
     file: "server/snapshots/snapshots.ts",
-    find: "Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt))",
-    put: "this.#markerAt",
+    find: "keptLog.floor(this.#releasedAt), ",
+    put: "",
     diesOf: /"catch-up: /,
   },
   {
@@ -67,15 +67,13 @@ export const familyMutants: readonly ServerMutant[] = [
     diesOf: /"disk: engines at rest"/,
   },
   {
-    name: "cut-needs-a-readable-entry",
-    seed: "bare/scenes/budgets/mutant/0",
-    breaks: "the log is also cut at an entry from before the last start",
-    file: "server/snapshots/snapshots.ts",
-    find: "    const term = wal.termAt(at);\n",
-    put: `    const term = wal.termAt(at);
-    if (at < this.#deps.firstIndex() - 1 && !(await wal.read({ after: at, last: at, maxBytes: 0 })))
-      return;\n`,
-    diesOf: /"disk: log entries at rest"/,
+    name: "start-forgets-the-terms",
+    seed: "bare/replay/mutant/17",
+    breaks: "the log is also cut at an entry that the last start has left on disk",
+    file: "storage/wal/wal.ts",
+    find: "terms: log.terms,",
+    put: "terms: new Terms(log.contents.base, log.contents.entries),",
+    diesOf: /the log lacks the applied entry/,
   },
   {
     name: "wal-grows-with-snapshot",
