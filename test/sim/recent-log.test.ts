@@ -47,7 +47,9 @@ class LogStory extends Story {
 
   async caughtUp(): Promise<void> {
     const last = this.member(this.leader as number).commitIndex;
-    await this.within(30_000, () => this.w.list.every((h) => (h.member?.appliedIndex ?? 0) >= last));
+    await this.within(30_000, () =>
+      this.w.list.every((h) => (h.member?.appliedIndex ?? 0) >= last),
+    );
   }
 }
 

@@ -309,7 +309,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "log-read-is-not-checked",
-    seed: "bare/reread/mutant/0",
+    seed: "bare/reread/mutant/15",
     breaks: "a damaged entry of the WAL reaches no follower",
     file: "storage/wal/entries.ts",
     find: "crc32c(record.data, this.#crc) !== record.crc",
