@@ -108,6 +108,7 @@ export class MemberRun extends Actor {
         {
           termAt,
           read,
+          willRead: () => undefined,
           confState: () => ({ voters: cluster.members }),
           status: () => ({ firstIndex: dataDir.begin + 1, lastIndex: life.log.length }),
         },
