@@ -182,11 +182,15 @@ test("a changed Secret replaces the pod, and a missing one does not", () => {
   const names = archiverSecrets(order({ destination, encryption }, guarded));
   assert.deepEqual(names, ["key", "root", "s3"]);
   const deployment = buildArchiver(order({ destination }), { s3: "7" });
-  const stepAt = (s3: string | undefined) => {
+  const stepAt = (s3: string, status = report()) => {
     const mounted = { secrets: { s3 }, isReadWriteOncePod: false };
-    return planSchedule(observed({ destination }, { deployment, mounted })).step?.kind;
+    const pod = { isReportDue: true, status };
+    return planSchedule(observed({ destination }, { deployment, mounted, pod })).step?.kind;
   };
-  assert.deepEqual(["7", "8", undefined].map(stepAt), [undefined, "apply", undefined]);
+  assert.deepEqual([stepAt("7"), stepAt("8"), stepAt("")], [undefined, "apply", undefined]);
+  const saving = report({ state: "TakingBase" });
+  assert.equal(stepAt("8", saving), undefined, "the first base is finished");
+  assert.equal(stepAt("8", { ...saving, upkeepProblem: "Cannot take a base." }), "apply");
 });
 
 test("a hibernation stops the archiver after the members, and has no lag", () => {

@@ -39,7 +39,6 @@ class StandbyWorld extends World {
   report: StandbyStatus | undefined = { state: "Following", replayedTime, lagSeconds: 2 };
   reportedAt: string | undefined;
   promote: string | undefined;
-  loginVersion: string | undefined;
   made: Job[] = [];
   schedules: EtcdBackupSchedule[] = [];
 
@@ -51,12 +50,12 @@ class StandbyWorld extends World {
   }
 
   override observe(): Observed {
-    const { report, promote, loginVersion, reportedAt = this.now } = this;
+    const { report, promote, reportedAt = this.now } = this;
     const job = [...this.jobs.values()].find(({ done }) => !done);
     const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
     const standby = job && { pod, ...(report && { ...reportFacts(report), reportedAt }) };
     const promotionWarning = warningFor(this.cluster, this.schedules);
-    return { ...super.observe(), loginVersion, promotionWarning, ...(standby && { standby }) };
+    return { ...super.observe(), promotionWarning, ...(standby && { standby }) };
   }
 
   override act(step: Step, version?: string): void {
@@ -152,16 +151,14 @@ test("a promotion changes only the pod's annotation, and then the cluster forms 
   assert.deepEqual([world.ask(following), world.ask(undefined)], [[], []]);
 });
 
-test("other settings and a new password replace the Job, and only another source the volume", () => {
+test("other settings replace the Job, and only another source the volume", () => {
   const world = new StandbyWorld();
   const job = { serviceAccountName: "reader" };
   const replaced = ["delete Job", "create Job"];
   assert.deepEqual(world.ask({ ...following, job }).slice(1), replaced);
-  world.loginVersion = "2";
-  assert.deepEqual(world.ask({ ...following, job }), replaced);
   world.edit({ storage: { size: "2Gi" } });
   assert.match(run(world).join(), /^ *volume \S+ grow 2Gi/);
-  assert.equal(world.made.length, 3);
+  assert.equal(world.made.length, 2);
   const other = { ...location, cluster: "prod/b" };
   world.bootstrapSource = { kind: "follow", location: other };
   assert.ok(

@@ -23,6 +23,8 @@ import {
   peerHostPort,
   peerUrl as peerUrlOf,
   quotaInArgs,
+  recordedSecretVersions,
+  type SecretVersions,
   templateMemoryMiB,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
@@ -137,6 +139,7 @@ interface JobState {
   /** The command its pod runs: "util init", "util force-new", "backup restore" or "backup standby". */
   command: string;
   report?: JobReport;
+  secretVersions?: SecretVersions | undefined;
 }
 
 /** The state of the members that share one token. */
@@ -523,6 +526,7 @@ export class World {
               deleting: false,
               ...(job.source ? { source: job.source } : {}),
               ...(job.report ? { report: job.report } : {}),
+              secretVersions: job.secretVersions,
             },
           }
         : {}),
@@ -739,7 +743,9 @@ export class World {
     const order = source === undefined ? {} : { source };
     const pod = (object as Job).spec?.template.spec;
     const command = (pod?.containers[0]?.args ?? []).slice(0, 2).join(" ");
-    this.jobs.set(member, { uid: this.next("job"), digest, done: false, command, ...order });
+    const secretVersions = recordedSecretVersions(object.metadata.annotations);
+    const uid = this.next("job");
+    this.jobs.set(member, { uid, digest, done: false, command, secretVersions, ...order });
   }
 
   #apply(object: KubeObject, uid: string | undefined): void {

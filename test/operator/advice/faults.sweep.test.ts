@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { operations, pairsOf, playSeed } from "./trial.ts";
+import { operations, pairsOf, play, playSeed } from "./trial.ts";
 
 for (const operation of Object.keys(operations)) {
   test(`the status leads out of any fault while ${operation}`, async (t) => {
@@ -15,6 +15,14 @@ for (const operation of Object.keys(operations)) {
 
 test("the status leads out of two faults during an operation", async () => {
   for (let seed = 1; seed <= 200; seed++) await playSeed(seed);
-  // The only disk left is empty, and its recovery was offered again and again.
-  await playSeed(734);
 });
+
+test("the recovery of an empty disk is not offered again and again", () =>
+  play("an empty disk", "scaling up", async (trial) => {
+    for (const fault of ["the edit is reverted", "all volumes but one are lost"]) {
+      await trial.nextPhase();
+      await trial.nextPhase();
+      trial.inject(fault, "ns/a");
+    }
+    await trial.followAdvice();
+  }));

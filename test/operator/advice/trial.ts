@@ -88,6 +88,9 @@ export const faults: Readonly<Record<string, (site: PairSite, trial: Trial) => v
   "the storage fails": ({ bucket }) => {
     bucket.isDown = true;
   },
+  "the storage's key is rotated": (site) => {
+    site.keyVersion++;
+  },
   "the edit is reverted": (_site, trial) => trial.revert(),
 };
 
@@ -237,7 +240,7 @@ export class Trial {
 }
 
 /** An error has the whole story. */
-async function play<T>(
+export async function play<T>(
   title: string,
   operation: string,
   story: (trial: Trial) => Promise<T>,

@@ -38,6 +38,7 @@ import { bumped, type Replica, StandbyPod } from "./standby-pod.ts";
 
 const bump = 1_000_000_000;
 const logger = createLogger({ write: () => {} });
+const credentialsSecretRef = { name: "s3-keys" };
 const storageJobs = ["lookUpJob", "claimJob"] as const;
 export const slowParts = [...storageJobs, "job", "seedJob", "archiver"] as const;
 
@@ -48,6 +49,10 @@ export class PairSite extends Site {
   prefix = "p";
   /** Only this side cannot reach the storage. */
   isCutOff = false;
+  /** The version of the Secret with the storage's key. The storage refuses every earlier key. */
+  keyVersion = 1;
+  /** The versions with which the long-running pods have started. */
+  readonly #keys = { standby: 1, handover: 1 };
   /** False for an image from before claims. */
   knowsEpochs = true;
   /** These stand still. */
@@ -79,7 +84,7 @@ export class PairSite extends Site {
     this.#around = around;
     this.nowMs = around.nowMs;
     this.recreate();
-    const location = { ...schedule().spec.destination, cluster: otherThan(side) };
+    const location = { ...this.schedule.spec.destination, cluster: otherThan(side) };
     const search = {
       storage: schedule().spec.destination,
       command: ["newest", `--cluster=${side}`],
@@ -142,7 +147,7 @@ export class PairSite extends Site {
   }
 
   get schedule(): EtcdBackupSchedule {
-    const destination = { s3: { bucket: "b", prefix: this.prefix } };
+    const destination = { s3: { bucket: "b", prefix: this.prefix, credentialsSecretRef } };
     const archive = {
       history: "h1",
       ...(this.#restorableTime && { lastRestorableTime: this.#restorableTime }),
@@ -171,6 +176,7 @@ export class PairSite extends Site {
     );
     return {
       ...seen,
+      secretVersions: { [credentialsSecretRef.name]: `${this.keyVersion}` },
       ...(members && { next: { ...seen.next, members } }),
       handover: {
         ...seen.handover,
@@ -181,7 +187,7 @@ export class PairSite extends Site {
         standby: { ...seen.standby, report: { state: "AwaitingConsent", revision: 1 } },
       }),
       ...(seen.standby &&
-        !this.#reach(this.bucket) && {
+        !this.#reach(this.bucket, "standby") && {
           standby: {
             ...seen.standby,
             report: { state: "Failing", problem: "The storage does not answer." },
@@ -255,16 +261,21 @@ export class PairSite extends Site {
       this.knowsEpochs ? variables : {},
     ) as JobOptions;
     this.#options.set(field ?? metadata.labels?.[labelMember] ?? "job", options);
-    if (options.kind === "standby")
-      this.#standby = new StandbyPod(this.side, this.#bucketOf(options), options, () => this.nowMs);
+    if (options.kind === "hand-over" || options.kind === "reopen")
+      this.#keys.handover = this.keyVersion;
+    if (options.kind !== "standby") return;
+    this.#keys.standby = this.keyVersion;
+    this.#standby = new StandbyPod(this.side, this.#bucketOf(options), options, () => this.nowMs);
   }
 
   #bucketOf({ destination }: JobOptions): Bucket {
     return this.#around.bucket("prefix" in destination ? destination.prefix : undefined);
   }
 
-  #reach(bucket: Bucket): Bucket | undefined {
-    return this.isCutOff || bucket.isDown ? undefined : bucket;
+  /** Any other pod is short-lived, and has the present key. */
+  #reach(bucket: Bucket, pod?: "standby" | "handover"): Bucket | undefined {
+    const isRefused = pod !== undefined && this.#keys[pod] !== this.keyVersion;
+    return this.isCutOff || bucket.isDown || isRefused ? undefined : bucket;
   }
 
   /** One round of the archiver. */
@@ -356,7 +367,7 @@ export class PairSite extends Site {
     const { isSourceStopped, promote = "" } = this;
     await this.#standby?.round(replica, promote, {
       isSourceStopped,
-      isBlind: !this.#reach(bucket),
+      isBlind: !this.#reach(bucket, "standby"),
     });
     const { held: origin, end, revision } = replica;
     if (origin === undefined || revision === undefined) return undefined;
@@ -416,7 +427,7 @@ export class PairSite extends Site {
 
   async #runHandoverJob(): Promise<JobReport | undefined> {
     const options = this.#options.get("job");
-    const bucket = options && this.#reach(this.#bucketOf(options));
+    const bucket = options && this.#reach(this.#bucketOf(options), "handover");
     if (options?.kind === "reopen" && options.onlyVoid)
       return bucket
         ? await voidHandover(options, this.#jobOn(bucket)).catch(asReport)

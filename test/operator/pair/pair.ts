@@ -61,8 +61,18 @@ export class Pair {
   /** One reconcile. Returns whether it had a step. */
   async operate(site: PairSite): Promise<boolean> {
     // Most passes would find nothing new but the client's writes, and a plan is costly.
-    const { cluster, members, handover, standby, lookUpJob, claimJob, next, request, live } =
-      site.observe();
+    const {
+      cluster,
+      members,
+      handover,
+      standby,
+      lookUpJob,
+      claimJob,
+      next,
+      request,
+      live,
+      secretVersions,
+    } = site.observe();
     const brief = members.map((it) => [
       it.volume,
       it.job,
@@ -85,6 +95,7 @@ export class Pair {
       next,
       request,
       live,
+      secretVersions,
     ]);
     if (this.#idleAt.get(site.side) === seen) return false;
     const { plan, refused } = reconcile(site);

@@ -4,6 +4,7 @@ import {
   annotationPromote,
   annotationSource,
   annotationTemplate,
+  recordedSecretVersions,
 } from "../../../src/operator/cluster/objects/index.ts";
 import type {
   Observed,
@@ -171,7 +172,8 @@ export class Site extends World {
     const source = annotations[annotationSource] ?? "";
     const digest = annotations[annotationTemplate] ?? "";
     const fresh = { state: "running", controlled: true, deleting: false, idleMs: 0 } as const;
-    this.job = { name, uid: this.next("job"), source, digest, ...fresh };
+    const secretVersions = recordedSecretVersions(annotations);
+    this.job = { name, uid: this.next("job"), source, digest, secretVersions, ...fresh };
     this.logged = undefined;
     return true;
   }

@@ -11,6 +11,9 @@ import {
   inNamespace,
   labelComponent,
   pairEnv,
+  type SecretVersions,
+  secretsReadAtStart,
+  secretVersionsAnnotation,
 } from "../../cluster/objects/index.ts";
 import {
   controllerRef,
@@ -27,7 +30,6 @@ import {
 import { archiveWindow, argsOf, jobPod, longestWindow, saveCommand } from "./jobs.ts";
 import {
   annotationDigest,
-  annotationSecretVersions,
   archiverName,
   archiverSelector,
   backupLabels,
@@ -42,9 +44,6 @@ export interface ArchiverInput {
   readonly inUse?: readonly string[];
   readonly defaultImage: string;
 }
-
-/** The resourceVersions of Secrets, by name. */
-export type SecretVersions = Readonly<Record<string, string>>;
 
 export const intervalSeconds = ({ spec }: EtcdBackupSchedule): number =>
   spec.continuous?.intervalSeconds ?? 10;
@@ -67,7 +66,7 @@ export function buildArchiver(input: ArchiverInput, versions: SecretVersions = {
   const annotations = {
     "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "scratch",
     ...metadata.annotations,
-    [annotationSecretVersions]: JSON.stringify(versions),
+    ...secretVersionsAnnotation(Object.keys(versions), versions),
   };
   const template = { metadata: { ...metadata, annotations }, spec };
   return {
@@ -189,14 +188,6 @@ function besideJobs(cluster: EtcdCluster): V1Affinity {
   return { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: terms } };
 }
 
-/** The Secrets that the archiver reads only at its start: in variables, and as files. */
-export function archiverSecrets(input: ArchiverInput): string[] {
-  const { containers, volumes = [] } = archiverPod(input).spec;
-  const reloaded = clientTlsMounts(input.cluster).volumes.map((it) => it.name);
-  const names = [
-    ...containers.flatMap(({ env = [] }) => env.map((it) => it.valueFrom?.secretKeyRef?.name)),
-    ...containers.flatMap(({ envFrom = [] }) => envFrom.map((it) => it.secretRef?.name)),
-    ...volumes.filter((it) => !reloaded.includes(it.name)).map((it) => it.secret?.secretName),
-  ];
-  return [...new Set(names.filter((name) => name !== undefined))].sort();
-}
+/** The Secrets that the archiver reads only at its start. */
+export const archiverSecrets = (input: ArchiverInput): string[] =>
+  secretsReadAtStart(archiverPod(input).spec, clientTlsMounts(input.cluster).volumes);

@@ -36,8 +36,6 @@ export const annotationHibernated = "quoin.dev/hibernated";
  * spec.encryption is missing, an older CRD has dropped that field.
  */
 export const annotationEncryptedFor = "quoin.dev/encrypted-for";
-/** On an archiver's pod: the versions of its Secrets, as JSON. A change replaces the pod. */
-export const annotationSecretVersions = "quoin.dev/secret-versions";
 
 export const componentSave = "backup-job";
 export const componentDelete = "backup-delete-job";

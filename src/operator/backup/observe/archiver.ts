@@ -3,27 +3,25 @@
  * spec.continuous. The archiver reports its status only in its own log. See ../DESIGN.md#archiver.
  */
 import { type ArchiverStatus, type JobReport, parseJobReport } from "../../../backup/index.ts";
-import { labelCluster, ownContainer, selectorText } from "../../cluster/objects/index.ts";
-import { readJobLog } from "../../cluster/observe/index.ts";
+import {
+  labelCluster,
+  ownContainer,
+  type SecretVersions,
+  selectorText,
+} from "../../cluster/objects/index.ts";
+import { readJobLog, readSecretVersions } from "../../cluster/observe/index.ts";
 import { withMountWarnings } from "../../cluster/observe/workloads/mounts.ts";
 import { stuckReason } from "../../cluster/observe/workloads/reduce.ts";
-import {
-  type KubeApi,
-  KubeError,
-  type KubeReader,
-  orUndefined,
-  type Resource,
-} from "../../runtime/index.ts";
+import { type KubeApi, KubeError, type KubeReader, orUndefined } from "../../runtime/index.ts";
 import {
   conditionOf,
   type Deployment,
   type EtcdBackupSchedule,
-  type KubeObject,
   type Pod,
   resources,
   type Volume,
 } from "../../types/index.ts";
-import { type ArchiverInput, archiverSecrets, type SecretVersions } from "../objects/archiver.ts";
+import { type ArchiverInput, archiverSecrets } from "../objects/archiver.ts";
 import { archiverName, archiverSelector } from "../objects/names.ts";
 import { loggedStatus } from "./archiver-log.ts";
 
@@ -53,11 +51,7 @@ export interface ArchiverPod {
 
 /** The Secrets and the PVC that the pod uses. The operator has no watch of these. */
 export interface ArchiverMounts {
-  /**
-   * The resourceVersions by name. A change replaces the pod. Undefined for a Secret that is
-   * missing, or that the operator may not read.
-   */
-  readonly secrets: Partial<SecretVersions>;
+  readonly secrets: SecretVersions;
   /**
    * Only one pod can mount the storage's PVC. An archiver would then lock out every backup Job,
    * so none runs.
@@ -173,23 +167,18 @@ async function observeMounts(
   const { memory, live, nowMs, signal } = context;
   if (memory.last && nowMs - memory.last.atMs < mountsCacheMs) return memory.last.mounted;
   const { metadata, spec } = input.schedule;
-  const read = <T extends KubeObject>(resource: Resource, name: string): Promise<T | undefined> =>
-    orUndefined(live.get<T>(resource, metadata.namespace, name, signal)).catch((error) => {
+  const names = archiverSecrets(input);
+  const secrets = await readSecretVersions(metadata.namespace, names, { api: live, signal });
+  const { pvc } = spec.destination;
+  const claim =
+    pvc &&
+    (await orUndefined(
+      live.get<Volume>(resources.volumes, metadata.namespace, pvc.claimName, signal),
+    ).catch((error) => {
       if (isForbidden(error)) return undefined;
       throw error;
-    });
-  const versions = await Promise.all(
-    archiverSecrets(input).map(async (name) => {
-      const secret = await read(resources.secrets, name);
-      return [name, secret?.metadata.resourceVersion];
-    }),
-  );
-  const { pvc } = spec.destination;
-  const claim = pvc && (await read<Volume>(resources.volumes, pvc.claimName));
+    }));
   const isReadWriteOncePod = claim?.spec?.accessModes?.includes("ReadWriteOncePod") === true;
-  memory.last = {
-    mounted: { secrets: Object.fromEntries(versions), isReadWriteOncePod },
-    atMs: nowMs,
-  };
+  memory.last = { mounted: { secrets, isReadWriteOncePod }, atMs: nowMs };
   return memory.last.mounted;
 }

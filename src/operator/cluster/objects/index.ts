@@ -14,6 +14,7 @@ export * from "./jobs/handover-job.ts";
 export * from "./jobs/inspect-job.ts";
 export * from "./jobs/look-up-job.ts";
 export * from "./jobs/room-job.ts";
+export * from "./jobs/secret-versions.ts";
 export * from "./jobs/seed-job.ts";
 export * from "./last-backup.ts";
 export * from "./member.ts";

@@ -43,6 +43,7 @@ import {
   ports,
   readClusterRecord,
   roomJobName,
+  type SecretVersions,
 } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import type { GoneNodes } from "./gone-nodes.ts";
@@ -76,6 +77,7 @@ import { readJobProgress } from "./workloads/job-progress.ts";
 import { observeResizes } from "./workloads/memory.ts";
 import { withMountWarnings } from "./workloads/mounts.ts";
 import { isMemberPod, memberOf, peerUrlSchemeOf, reduceVolume } from "./workloads/reduce.ts";
+import { observeJobSecrets } from "./workloads/secret-versions.ts";
 
 interface ComparingContext extends ObserveContext {
   /** Outlives the reconcile. Without it no hashes are compared. */
@@ -103,17 +105,19 @@ interface LostLatches {
 /** What the cluster's Secrets hold. They are not watched. */
 interface ObservedSecrets extends ObservedUser {
   readonly secured: Awaited<ReturnType<typeof observeTls>>;
+  readonly secretVersions: SecretVersions;
 }
 
 export async function observeSecrets(
   cluster: EtcdCluster,
   context: ObserveContext,
 ): Promise<ObservedSecrets> {
-  const [secured, user] = await Promise.all([
+  const [secured, user, secretVersions] = await Promise.all([
     observeTls(cluster, context),
     observeUser(cluster, context),
+    observeJobSecrets(cluster, context),
   ]);
-  return { secured, ...user };
+  return { secured, ...user, secretVersions };
 }
 
 /** Throws KubeError if the API server does not answer. An unreachable member is not an error. */
@@ -125,7 +129,7 @@ export async function observe(
   const { name, namespace } = cluster.metadata;
   const find = <T extends KubeObject>(resource: Resource, object: string) =>
     orUndefined(context.reader.get<T>(resource, namespace, object, context.signal));
-  const [objects, { secured, user, userProblem, loginVersion }, requests, ...single] =
+  const [objects, { secured, user, userProblem, secretVersions }, requests, ...single] =
     await Promise.all([
       listObjects(cluster, context),
       secrets ?? observeSecrets(cluster, context),
@@ -179,7 +183,7 @@ export async function observe(
       ...(budget ? { budget } : {}),
       ...(userProblem === undefined ? {} : { userProblem }),
       hasPassword: user !== undefined,
-      loginVersion,
+      secretVersions,
       certificateUsers: await observeCertificateUsers(cluster, context),
       ownsAnyVolume,
       growthRefusals,

@@ -29,7 +29,7 @@ import type {
   Transition,
   WorkProgress,
 } from "../../types/index.ts";
-import type { ClusterRecord, SetRecord } from "../objects/index.ts";
+import type { ClusterRecord, SecretVersions, SetRecord } from "../objects/index.ts";
 import type { LastBackup } from "./last-backup.ts";
 import type { Resolution } from "./recovery/source.ts";
 import type { ObservedStandby } from "./recovery/standby.ts";
@@ -196,6 +196,8 @@ export interface ObservedJob {
   readonly restarts?: number;
   /** Digest of what it fills the volume with; absent: an empty keyspace. */
   readonly source?: string;
+  /** Of a standby's or a handover's Job: its Secrets, as they were when it was created. */
+  readonly secretVersions?: SecretVersions | undefined;
   /** The newest report from any of its pods. */
   readonly report?: JobReport;
 }
@@ -331,11 +333,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly tls?: ObservedTls;
   /** The operator has a password to log in with. */
   readonly hasPassword?: boolean;
-  /**
-   * The resourceVersion of the Secret with that password. Long-running Jobs are replaced when it
-   * changes.
-   */
-  readonly loginVersion?: string | undefined;
+  /** Of the Secrets that a standby's or a handover's Job reads at its start. */
+  readonly secretVersions?: SecretVersions;
   /** Read only while the spec takes client TLS off or to mode Secret. */
   readonly certificateUsers?: readonly CertificateUser[];
   /** What is wrong with the Secret that spec.auth names. */

@@ -21,11 +21,6 @@ import type { CertificateUser, Observed } from "./types.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;
-  /**
-   * The Secret's resourceVersion. Long-running Jobs are replaced when it changes, to get the new
-   * password.
-   */
-  readonly loginVersion?: string | undefined;
   readonly userProblem?: string;
 }
 
@@ -53,8 +48,7 @@ export async function observeUser(
       .toString()
       .replace(/\r?\n$/, "");
   const user = { name: text("username"), password: text("password") };
-  if (user.name !== "" && user.password !== "")
-    return { user, loginVersion: secret.metadata.resourceVersion };
+  if (user.name !== "" && user.password !== "") return { user };
   return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
 }
 

@@ -12,6 +12,7 @@ import {
   type EtcdCluster,
   type Job,
   optionsOf,
+  type V1EnvVar,
 } from "../../../types/index.ts";
 import { userEnv } from "../access.ts";
 import { digestOf } from "../digest.ts";
@@ -27,6 +28,11 @@ import { storageAccess } from "../storage-access.ts";
 import { clientTlsMounts } from "../tls.ts";
 import { backupLabels, backupPod } from "./backup-pod.ts";
 import { pairEnv, reopeningClaimId } from "./claims.ts";
+import {
+  type SecretVersions,
+  secretsReadAtStart,
+  secretVersionsAnnotation,
+} from "./secret-versions.ts";
 import { flagsOf, restoreTriesMax } from "./seed-job.ts";
 
 const component = "handover-job";
@@ -53,11 +59,10 @@ interface HandoverJobParams {
   readonly isVoiding?: boolean;
   /** Gives the storage and the pod's settings. */
   readonly schedule: EtcdBackupSchedule;
-  /**
-   * The resourceVersion of the Secret that spec.auth names. The Job reads the password only when it
-   * starts, so this is part of the digest whose change replaces the Job.
-   */
-  readonly loginVersion: string | undefined;
+  /** The present versions of `handoverSecrets`. */
+  readonly secretVersions?: SecretVersions | undefined;
+  /** See `loginVersionInDigest`. */
+  readonly loginVersion?: string | undefined;
 }
 
 /**
@@ -66,7 +71,7 @@ interface HandoverJobParams {
  */
 export function buildHandoverJob(
   cluster: EtcdCluster,
-  { handover, isVoiding, schedule, loginVersion }: HandoverJobParams,
+  { handover, isVoiding, schedule, secretVersions, loginVersion }: HandoverJobParams,
   defaultImage: string,
 ): Job {
   const { namespace, name } = cluster.metadata;
@@ -87,14 +92,7 @@ export function buildHandoverJob(
   ];
   const claim =
     handover.phase === "Reopening" ? pairEnv(cluster, reopeningClaimId(cluster, handover)) : [];
-  const access = {
-    ...storage,
-    env: [...storage.env, ...userEnv(cluster), ...claim],
-    volumes: [...storage.volumes, ...files.volumes],
-    volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
-  };
-  const params = { cluster, options: optionsOf(schedule), defaultImage };
-  const { metadata, spec } = backupPod(params, args, access, backupLabels(name, component));
+  const { metadata, spec } = handoverPod(cluster, schedule, { args, claim, defaultImage });
   const template = { metadata, spec: { ...spec, restartPolicy: "OnFailure" } };
   return {
     apiVersion: "batch/v1",
@@ -106,9 +104,39 @@ export function buildHandoverJob(
       annotations: {
         [annotationSource]: command.join(" "),
         [annotationTemplate]: digestOf({ template, loginVersion }),
+        ...secretVersionsAnnotation(handoverSecrets(cluster, schedule), secretVersions),
       },
       ownerReferences: [controllerRef(cluster)],
     },
     spec: { backoffLimit: restoreTriesMax, template },
   };
+}
+
+interface HandoverRun {
+  readonly args: readonly string[];
+  readonly claim: readonly V1EnvVar[];
+  readonly defaultImage: string;
+}
+
+function handoverPod(
+  cluster: EtcdCluster,
+  schedule: EtcdBackupSchedule,
+  { args, claim, defaultImage }: HandoverRun,
+): ReturnType<typeof backupPod> {
+  const files = clientTlsMounts(cluster);
+  const storage = storageAccess(schedule.spec.destination);
+  const access = {
+    ...storage,
+    env: [...storage.env, ...userEnv(cluster), ...claim],
+    volumes: [...storage.volumes, ...files.volumes],
+    volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
+  };
+  const params = { cluster, options: optionsOf(schedule), defaultImage };
+  return backupPod(params, args, access, backupLabels(cluster.metadata.name, component));
+}
+
+/** The Secrets that the Job reads only at its start. Each new connection reads the certificates. */
+export function handoverSecrets(cluster: EtcdCluster, schedule: EtcdBackupSchedule): string[] {
+  const { spec } = handoverPod(cluster, schedule, { args: [], claim: [], defaultImage: "" });
+  return secretsReadAtStart(spec, clientTlsMounts(cluster).volumes);
 }

@@ -22,7 +22,7 @@ import {
   type V1PodSpec,
   type V1ResourceRequirements,
 } from "../../../types/index.ts";
-import { accessEnv } from "../access.ts";
+import { accessEnv, userEnv } from "../access.ts";
 import { digestOf } from "../digest.ts";
 import {
   fullQuotaMemoryMiB,
@@ -34,6 +34,7 @@ import {
   annotationPromote,
   annotationSource,
   annotationTemplate,
+  containerName,
   dataDir,
   inNamespace,
   labelComponent,
@@ -53,8 +54,13 @@ import {
 import { withVolumeJobExtras } from "../pod-extras.ts";
 import { quotaBytes } from "../quota.ts";
 import { keyAccess, storageAccess, storageUri } from "../storage-access.ts";
-import { foreignTlsMounts } from "../tls.ts";
+import { foreignTlsMounts, memberTlsMounts } from "../tls.ts";
 import { claimId, pairEnv } from "./claims.ts";
+import {
+  type SecretVersions,
+  secretsReadAtStart,
+  secretVersionsAnnotation,
+} from "./secret-versions.ts";
 
 /** Where a seed's data comes from. */
 export type SeedSource =
@@ -84,8 +90,8 @@ interface SeedJobParams {
    * can log in. Only a restore and a pull use it.
    */
   readonly access?: WantedAccess;
-  /** The resourceVersion of the Secret that spec.auth names. */
-  readonly loginVersion?: string | undefined;
+  /** The present versions of `standbySecrets`. */
+  readonly secretVersions?: SecretVersions | undefined;
 }
 
 const revisionBumpDefault = 1_000_000_000;
@@ -114,20 +120,30 @@ export function sourceDigest(source: SeedSource): string | undefined {
 const standbyOf = (source: SeedSource): LatchedRestore | undefined =>
   source.kind === "restore" && source.restore.standby ? source.restore : undefined;
 
-/**
- * If this changes, the Job is replaced. A standby's Job reads the password when it starts, and
- * gives it to the restored data perhaps months later. So a changed Secret replaces that Job too.
- */
+/** If this changes, the Job is replaced. `loginVersion` is that of `loginVersionInDigest`. */
 export function seedJobDigest(
   cluster: EtcdCluster,
-  { source, loginVersion }: Pick<SeedJobParams, "source" | "loginVersion">,
+  source: SeedSource,
   defaultImage: string,
+  loginVersion?: string,
 ): string {
   const digest = jobDigest(cluster, defaultImage);
   const standby = standbyOf(source);
   if (standby === undefined) return digest;
   const pair = cluster.spec.pair && { ...pairFlags(cluster), env: standbyClaimEnv(cluster) };
   return digestOf({ digest, standby, loginVersion, ...pair });
+}
+
+/**
+ * The Secrets that a standby reads only at its start. It reloads its private keys, and only init
+ * containers mount the members' certificates.
+ */
+export function standbySecrets(cluster: EtcdCluster, restore: LatchedRestore): string[] {
+  const pod = restorePodSpec({ containers: [{ name: containerName }] }, restore, userEnv(cluster));
+  return secretsReadAtStart(withVolumeJobExtras(pod, cluster, restore.job), [
+    ...keyAccess(restore.encryption, "read").volumes,
+    ...memberTlsMounts(cluster).volumes,
+  ]);
 }
 
 /**
@@ -166,6 +182,7 @@ export function buildSeedJob(
     seedMemoryMiB(cluster, source),
   );
   const digest = sourceDigest(source);
+  const standby = standbyOf(source);
   const { pod, job } = cluster.spec;
   const own = source.kind === "restore" ? source.restore.job : undefined;
   const placed = ignoringOldMembers(podSpec(cluster, claim, container), cluster, params.token);
@@ -180,7 +197,9 @@ export function buildSeedJob(
       ...inNamespace(cluster),
       labels,
       annotations: {
-        [annotationTemplate]: seedJobDigest(cluster, params, defaultImage),
+        [annotationTemplate]: seedJobDigest(cluster, source, defaultImage),
+        ...(standby &&
+          secretVersionsAnnotation(standbySecrets(cluster, standby), params.secretVersions)),
         ...(digest === undefined ? {} : { [annotationSource]: digest }),
       },
       ownerReferences: [controllerRef(cluster)],
@@ -195,11 +214,7 @@ export function buildSeedJob(
           job,
           own,
         ),
-        spec: withVolumeJobExtras(
-          standbyOf(source) ? asStandby(built, cluster) : built,
-          cluster,
-          own,
-        ),
+        spec: withVolumeJobExtras(standby ? asStandby(built, cluster) : built, cluster, own),
       },
     },
   };

@@ -29,6 +29,7 @@ import {
   labelZone,
   ownContainer,
   quotaInArgs,
+  recordedSecretVersions,
   setDigest,
   templateMemoryMiB,
 } from "../../objects/index.ts";
@@ -171,6 +172,7 @@ export function reduceJob(
   const report = newestFirst.map(reportOf).find((it) => it !== undefined);
   const restarts = pod && ownContainer(pod)?.restartCount;
   const source = job.metadata.annotations?.[annotationSource];
+  const secretVersions = recordedSecretVersions(job.metadata.annotations);
   return {
     uid: job.metadata.uid ?? "",
     digest: job.metadata.annotations?.[annotationTemplate] ?? "",
@@ -184,6 +186,7 @@ export function reduceJob(
     ...(hasCondition(job, "Complete") ? {} : stuckFacts(stuck)),
     ...(restarts ? { restarts } : {}),
     ...(source ? { source } : {}),
+    ...(secretVersions ? { secretVersions } : {}),
     ...(report ? { report } : {}),
   };
 }

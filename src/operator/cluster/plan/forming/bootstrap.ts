@@ -71,9 +71,15 @@ import {
 } from "../facts/facts.ts";
 import { failureAdvice, reasonOf, seedSourceOf } from "../facts/phases.ts";
 import { pullSource } from "../import/snapshot.ts";
+import { loginVersionInDigest } from "../job.ts";
 import { hasOtherClass } from "../members/other-storage.ts";
 import { onceClaimed } from "../pair/gate.ts";
-import { standbyAdoption, standbyWait, updateStandbyPod } from "../pair/standby.ts";
+import {
+  renewStandbySecrets,
+  standbyAdoption,
+  standbyWait,
+  updateStandbyPod,
+} from "../pair/standby.ts";
 import { seedJobProblem } from "../pod-waits.ts";
 import { largerSize, restoredSizes } from "../seed/restore-size.ts";
 import { awaitLogin } from "../seed/seed-access.ts";
@@ -434,7 +440,7 @@ function fillVolume(
   const { name, job } = member;
   const { source, token } = incarnation;
   const seedStep = (step: Step, message: string) => stepPlan(step, incarnation.reason, message);
-  const { loginVersion } = facts.observed;
+  const { secretVersions } = facts.observed;
   const digest = sourceDigest(source);
   const hasOtherSource = volume.source !== digest || (job !== undefined && job.source !== digest);
   if (hasOtherSource && source.kind !== "recovery") {
@@ -456,7 +462,7 @@ function fillVolume(
     const wait = copiesExistingData(source) ? awaitLogin(facts, incarnation.reason) : undefined;
     if (wait !== undefined) return wait;
     const access = wantedAccess(facts.observed);
-    const params = { member: name, token, claim: volume.name, source, access, loginVersion };
+    const params = { member: name, token, claim: volume.name, source, access, secretVersions };
     const object = buildSeedJob(facts.cluster, params, facts.context.defaultImage);
     return seedStep({ kind: "create", object }, `filling the volume of seed ${name}`);
   }
@@ -469,9 +475,9 @@ function fillVolume(
   }
   if (job.deleting)
     return waitPlan(incarnation.reason, `Job ${seedJobName(name)} is being deleted`);
+  const loginVersion = loginVersionInDigest(facts.observed, job);
   if (
-    job.digest !==
-    seedJobDigest(facts.cluster, { source, loginVersion }, facts.context.defaultImage)
+    job.digest !== seedJobDigest(facts.cluster, source, facts.context.defaultImage, loginVersion)
   ) {
     return seedStep(
       deleteStep("Job", seedJobName(name), job.uid),
@@ -479,6 +485,7 @@ function fillVolume(
     );
   }
   return (
+    renewStandbySecrets(facts, seedJobName(name), job) ??
     updateStandbyPod(facts) ??
     standbyWait(facts, seedJobName(name)) ??
     awaitJob(facts, incarnation, job)

@@ -24,11 +24,17 @@ import {
   type Job,
   lastReopening,
 } from "../../../types/index.ts";
-import { buildHandoverJob, handoverCommand, reopeningClaimId } from "../../objects/index.ts";
+import {
+  buildHandoverJob,
+  handoverCommand,
+  needsNewSecrets,
+  type PodActivity,
+  reopeningClaimId,
+} from "../../objects/index.ts";
 import type { ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, hasQuorum, stepPlan, waitPlan } from "../facts/facts.ts";
 import { isBeforeSwitch } from "../facts/phases.ts";
-import { deleteJobStep, hasEnded, type JobRules, syncJob } from "../job.ts";
+import { deleteJobStep, hasEnded, type JobRules, loginVersionInDigest, syncJob } from "../job.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
 import type { LatchSet, Plan } from "../types.ts";
 
@@ -343,10 +349,11 @@ const deletionCauses = {
 
 /** Undefined without a schedule, or without the quorum that the command needs. */
 function wantedJob(facts: Facts, handover: ClusterHandover): Job | undefined {
-  const { live, loginVersion } = facts.observed;
+  const { live, secretVersions } = facts.observed;
   const schedule = handoverSchedule(facts);
   if (schedule === undefined || (live === undefined && !isVoiding(facts))) return undefined;
-  const params = { handover, isVoiding: isVoiding(facts), schedule, loginVersion };
+  const loginVersion = loginVersionInDigest(facts.observed, facts.observed.handover?.job);
+  const params = { handover, isVoiding: isVoiding(facts), schedule, secretVersions, loginVersion };
   return buildHandoverJob(facts.cluster, params, facts.context.defaultImage);
 }
 
@@ -369,7 +376,36 @@ function runJob(facts: Facts): Plan | undefined {
     const message = `deleting Job ${state.job.name}: ${deletionCauses[state.cause]}`;
     return stepPlan(state.step, "CleaningUp", message);
   }
-  if (state.kind !== "Create" || handover === undefined) return undefined;
+  if (handover === undefined) return undefined;
+  if (state.kind === "Running" || state.kind === "Stuck")
+    return renewSecrets(facts, handover, state.job);
+  if (state.kind !== "Create") return undefined;
   if (handover.phase === "Preparing" && !mayClose(facts) && !isVoiding(facts)) return undefined;
   return stepPlan(state.step, reasonIn(handover), `starting the Job of handover ${handover.id}`);
+}
+
+function renewSecrets(
+  facts: Facts,
+  handover: ClusterHandover,
+  job: ObservedStandaloneJob,
+): Plan | undefined {
+  const activity = activityOf(facts, handover, job);
+  if (!needsNewSecrets(job.secretVersions, facts.observed.secretVersions, activity))
+    return undefined;
+  const message = `replacing Job ${job.name}, so that it reads its Secrets again`;
+  return stepPlan(deleteJobStep(job, rules), reasonIn(handover), message);
+}
+
+/** Clients wait for every command but the one that prepares, which may itself wait for days. */
+function activityOf(
+  facts: Facts,
+  { phase }: ClusterHandover,
+  job: ObservedStandaloneJob,
+): PodActivity {
+  if (hasSucceeded(job)) return "Busy";
+  const { logged } = facts.observed.handover ?? {};
+  // The report of a failed run stays while the next one works.
+  const trouble = logged === undefined ? (failureOf(job) ?? job.stuck) : logged.problem;
+  if (trouble !== undefined) return "Failing";
+  return phase === "Preparing" && !isVoiding(facts) ? "Idle" : "Busy";
 }

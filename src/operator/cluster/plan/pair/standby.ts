@@ -19,8 +19,17 @@ import {
   repairRemedy,
   sideOf,
 } from "../../../types/index.ts";
-import { annotationPromote } from "../../objects/index.ts";
-import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts/facts.ts";
+import { annotationPromote, needsNewSecrets, type PodActivity } from "../../objects/index.ts";
+import type { ObservedJob } from "../../observe/types.ts";
+import {
+  deleteStep,
+  type Facts,
+  msSince,
+  stepPlan,
+  stopPlan,
+  waitPlan,
+  withProgress,
+} from "../facts/facts.ts";
 import { standbyTransition } from "../facts/phases.ts";
 import type { Plan } from "../types.ts";
 import { hasProvenCapacity, proveCapacity, standbyCapacityProblem } from "./standby-capacity.ts";
@@ -60,6 +69,31 @@ export function standbyAdoption(facts: Facts, volumes: string): Plan | undefined
 
 export const updateStandbyPod = (facts: Facts): Plan | undefined =>
   annotatePod(facts) ?? proveCapacity(facts);
+
+/**
+ * The next Job resumes from the volume. This comes before a promotion is passed on, because a pod
+ * with a revoked key could not read the rest of the log.
+ */
+export function renewStandbySecrets(
+  facts: Facts,
+  name: string,
+  job: ObservedJob,
+): Plan | undefined {
+  const status = standbyStatus(facts);
+  if (status === undefined) return undefined;
+  const activity = activityOf(status);
+  if (!needsNewSecrets(job.secretVersions, facts.observed.secretVersions, activity))
+    return undefined;
+  const message = `replacing Job ${name}, so that it reads its Secrets again`;
+  return stepPlan(deleteStep("Job", name, job.uid), "Standby", message);
+}
+
+/** In AwaitingHandover the source may close at any moment. A load would begin again. */
+function activityOf({ state, problem }: ClusterStandby): PodActivity {
+  if (state === "Promoting") return "Busy";
+  if (problem !== undefined) return "Failing";
+  return state === "Loading" || state === "AwaitingHandover" ? "Busy" : "Idle";
+}
 
 /**
  * Annotates the standby's pod with the spec's `promote` or `takeOver`. A new pod starts without
