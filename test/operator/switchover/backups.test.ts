@@ -13,10 +13,11 @@ import {
 } from "../../../src/operator/cluster/objects/index.ts";
 import { loggedHandover } from "../../../src/operator/cluster/observe/handover.ts";
 import { planFinalBackup } from "../../../src/operator/cluster/plan/final-backup.ts";
-import type {
-  ArchiveStatus,
-  ClusterHandover,
-  EtcdCluster,
+import {
+  type ArchiveStatus,
+  type ClusterHandover,
+  type EtcdCluster,
+  isIdleWithCluster,
 } from "../../../src/operator/types/index.ts";
 import { ago, cluster, done, image, observedSchedule, schedule } from "../backup-records.ts";
 
@@ -28,7 +29,7 @@ const handover: ClusterHandover = {
   revision: 7,
 };
 const handedOver = cluster({ handover });
-const standby = cluster({ standby: { state: "Following" } });
+const standby = cluster({ standby: { state: "Following" }, clusterID: undefined as never });
 const continuous = { continuous: {}, rpoSeconds: 60 };
 
 function statusFor(of: EtcdCluster, archive: ArchiveStatus, status?: ArchiverStatus) {
@@ -46,7 +47,7 @@ test("the Job dials the members by name, has the login, and has no deadline and 
   const secured = { ...base, spec: { ...base.spec, auth: { secretRef: { name: "root" } } } };
   const encrypted = schedule({ ...continuous, encryption: { recipients: ["age1x"] } });
   for (const phase of ["Preparing", "Reopening"] as const) {
-    const order = { handover: { ...handover, phase }, schedule: encrypted, loginVersion: "1" };
+    const order = { handover: { ...handover, phase }, schedule: encrypted };
     const { spec } = buildHandoverJob(secured, order, image);
     const { args = [], env = [] } = spec?.template.spec?.containers[0] ?? {};
     const own = phase === "Preparing" ? "hand-over --id=x --standby=west/demo" : "reopen --id=x";
@@ -94,6 +95,12 @@ test("the schedule of a cluster that has handed over is idle, and misses no obje
     all.map((it) => archiverReplicas(schedule(), it)),
     [1, 1, 0],
   );
+});
+
+test("a side that has become the standby misses no objective", () => {
+  const { conditions = [] } = statusFor(standby, { completeTime: ago(9) });
+  const told = conditions.find((it) => it.type === "BackupReady");
+  assert.ok(told && isIdleWithCluster(told), told?.reason);
 });
 
 test("a successor is recorded although no member answers, and forgotten by a standby", () => {

@@ -77,9 +77,11 @@ export function backupState(observed: ObservedSchedule): BackupState {
   const archiveMs = Date.parse(archiveStatus(observed)?.completeTime ?? "") || 0;
   const isArchiveAhead = archiveMs > backupMs;
   const hasNothing = newest === undefined && !isArchiveAhead;
-  // A cluster that is hibernated or has handed over takes no writes, so its backups do not fall further behind.
+  // The backups of a cluster that takes no writes do not fall further behind.
+  const takesNoWrites =
+    isHibernatedOrWaking(cluster) || isHandedOver(cluster) || isStandby(cluster);
   const leftMs =
-    rpoSeconds === undefined || hasNothing || isHibernatedOrWaking(cluster) || isHandedOver(cluster)
+    rpoSeconds === undefined || hasNothing || takesNoWrites
       ? Number.POSITIVE_INFINITY
       : Math.max(backupMs, archiveMs) + rpoSeconds * 1000 - nowMs;
   const isRpoExceeded = leftMs <= 0;
