@@ -5,21 +5,39 @@ import { join } from "node:path";
 import { getSystemErrorMessage } from "node:util";
 import { isDiskFull } from "../lib/caught.ts";
 import type { Disk } from "../ports/index.ts";
+import { BootError, type MemberOptions, walDirOf } from "../server/index.ts";
+
+type Folders = Pick<MemberOptions, "dataDir" | "walDir" | "initialClusterState">;
 
 /** Creates the folder if needed and writes a test file. Throws an error with the cause and advice. */
-export async function openDataFolder(disk: Disk, folder: string): Promise<void> {
-  const probe = join(folder, ".touch");
+export async function openDataFolder(disk: Disk, folders: Folders): Promise<void> {
+  const { dataDir } = folders;
+  const probe = join(dataDir, ".touch");
   try {
-    await disk.mkdir(folder);
+    await disk.mkdir(dataDir);
     await (await open(probe, "w", 0o600)).close();
     await rm(probe);
   } catch (error) {
     // A member must start on a full disk, so that clients can delete data.
     if (isDiskFull(error)) return;
-    const { errno, syscall, path, message } = error as NodeJS.ErrnoException;
+    const { code, errno, syscall, path, message } = error as NodeJS.ErrnoException;
     const why =
       errno === undefined ? message : `${syscall} ${path}: ${getSystemErrorMessage(errno)}`;
     const advice = "make it a folder that this user can write to, or give another --data-dir";
-    throw new Error(`cannot access data directory: ${why}; ${advice}`, { cause: error });
+    const text = `cannot access data directory: ${why}; ${advice}`;
+    const isJoining = folders.initialClusterState === "existing";
+    if (code === "EACCES" && isJoining && (await hasNoData(disk, folders)))
+      throw new BootError("join", text, error);
+    throw new Error(text, { cause: error });
   }
+}
+
+/**
+ * Whether the member certainly has no data. On a node that was installed again, the kubelet makes a
+ * local volume anew, empty and for root alone. The operator replaces a voter that exits as one
+ * without data, so a folder that cannot be searched must not count.
+ */
+async function hasNoData(disk: Disk, folders: Folders): Promise<boolean> {
+  const mayExist = (path: string): Promise<boolean> => disk.exists(path).catch(() => true);
+  return !(await mayExist(folders.dataDir)) && !(await mayExist(walDirOf(folders)));
 }

@@ -259,7 +259,7 @@ class ServerProcess {
       logger: this.#logger,
     });
     const disk = this.#held.over(createDisk(this.#reserve, allocateBeyondEnd));
-    await openDataFolder(disk, this.#config.dataDir);
+    await openDataFolder(disk, this.#config);
     this.#folders.hold();
     this.#tls = await openTls(this.#config, this.#logger);
     const tryFiles = this.#scheduleTrial();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -91,8 +91,8 @@ test("a member that is removed exits 0; one that starts on removed data exits 71
 });
 
 /** Runs a member that fails to start. Returns its exit code and the error of its fatal line. */
-function refusal(dataDir: string, prefix: readonly string[] = []) {
-  const command = [...prefix, ...quoin.command, "--data-dir", dataDir];
+function refusal(dataDir: string, prefix: readonly string[] = [], flags: readonly string[] = []) {
+  const command = [...prefix, ...quoin.command, "--data-dir", dataDir, ...flags];
   const { status, stderr } = spawnSync(command[0] as string, command.slice(1), {
     encoding: "utf8",
   });
@@ -107,6 +107,34 @@ test("a data directory that cannot be made ends the start with the cause", () =>
     /^cannot access data directory: mkdir \/proc\/quoin: no such file or directory/,
   );
   assert.equal(status, 1);
+});
+
+test("a member that may not write its volume exits as one without data only if it has none", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quoin-process-"));
+  const modes = { empty: 0o555, "used/data": 0o555, "closed/data": 0o700, closed: 0o000 };
+  for (const name of Object.keys(modes)) mkdirSync(join(folder, name), { recursive: true });
+  for (const [name, mode] of Object.entries(modes)) chmodSync(join(folder, name), mode);
+  t.after(() => {
+    chmodSync(join(folder, "closed"), 0o700);
+    rmSync(folder, { recursive: true, force: true });
+  });
+  // Without its capabilities, root obeys the modes too.
+  const asUser =
+    process.getuid?.() === 0
+      ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"]
+      : [];
+  const joining = "--initial-cluster-state=existing";
+  for (const [volume, flags, expected] of [
+    ["empty", [joining], 70],
+    ["empty", [], 1],
+    ["empty", [joining, `--wal-dir=${join(folder, "used")}`], 1],
+    ["used", [joining], 1],
+    ["closed", [joining], 1],
+  ] as const) {
+    const { status, error } = refusal(join(folder, volume, "data"), asUser, flags);
+    assert.match(error, /^cannot access data directory: .*permission denied/);
+    assert.equal(status, expected, `${volume} ${flags}`);
+  }
 });
 
 test("a read-only disk ends the start with the cause", {
