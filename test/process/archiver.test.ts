@@ -183,6 +183,23 @@ test("an archiver that has fallen behind takes a new base, and reports the gap",
   );
 });
 
+test("an archiver whose storage is emptied begins again, and reports what is lost", async () => {
+  await using cluster = await startCluster(1);
+  await using archiver = new Archiver(cluster.flags);
+  const before = await archiver.complete();
+  renameSync(join(cluster.directory, "ns"), join(cluster.folder, "gone"));
+  // An idle archiver reads the storage far less often.
+  await write(cluster.client, 1);
+  const after = await archiver.says(
+    "a new history",
+    (it) => it.state === "Archiving" && it.history !== before.history,
+  );
+  assert.partialDeepStrictEqual(after.gaps, [
+    { from: before.firstRestorableTime, cause: "Missing" },
+  ]);
+  assert.match(after.upkeepProblem ?? "", /lost the earlier archive/);
+});
+
 test("two archivers that start at once converge on one history", async () => {
   await using cluster = await startCluster(1);
   await using one = new Archiver(cluster.flags);

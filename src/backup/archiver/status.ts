@@ -18,6 +18,9 @@ const gapsMax = 5;
 const problemLengthMax = 1000;
 const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 
+const lossProblem =
+  "The storage has lost the earlier archive, and perhaps all earlier backups. Find out what has deleted them.";
+
 const timeOf = (ms: number): string => new Date(ms).toISOString();
 
 const archivingProblem = (reader: LogReader): string | undefined =>
@@ -67,10 +70,18 @@ export function statusOf(
   const problem = archivingProblem(reader);
   const problems = reader.isHandedOver
     ? []
-    : [epochProblem, upkeep.restoreWarning, clocks.problem, upkeep.problem, upkeep.coldWarning];
+    : [
+        upkeep.lost && lossProblem,
+        epochProblem,
+        upkeep.restoreWarning,
+        clocks.problem,
+        upkeep.problem,
+        upkeep.coldWarning,
+      ];
   const upkeepProblem = problems.filter(Boolean).join(" ");
   const end = restorableEnd(reader, upkeep);
-  const { firstRestorableTime, gaps = [], proven, proofProblem } = upkeep.timeLine ?? {};
+  const { firstRestorableTime, gaps: stored = [], proven, proofProblem } = upkeep.timeLine ?? {};
+  const gaps = upkeep.lost ? [upkeep.lost, ...stored] : stored;
   return {
     state: stateOf(reader, upkeep),
     ...(problem && { problem }),

@@ -26,6 +26,7 @@ import {
   withStretches,
   writeSealed,
 } from "../archive/index.ts";
+import type { Gap } from "../archive-types.ts";
 import { outlookOf } from "../choice/outlook.ts";
 import { completeMsOf, type TimeLine, timeLineOf } from "../choice/time-line.ts";
 import {
@@ -89,6 +90,8 @@ export class Upkeep implements UpkeepRequests {
   restoreWarning: string | undefined;
   /** Set while the record of one of this cluster's histories is in a cold tier. */
   coldWarning: string | undefined;
+  /** The times that the storage could restore before it lost a whole history, as when it was emptied. */
+  lost: Gap | undefined;
   /** Resolves when no child process is taking a base. It never rejects. */
   runningBase: Promise<unknown> = Promise.resolve();
   readonly #store: ArchiveStore;
@@ -197,6 +200,7 @@ export class Upkeep implements UpkeepRequests {
     const { stored } = writer.progress;
     const archiveContents = await this.#known.read();
     const history = archiveContents.histories.find((it) => it.id === id);
+    if (history?.record === undefined) this.#noteLoss(writer);
     const retainedHistories = reader.retainedHistories && [...reader.retainedHistories, id];
     if (
       history?.record === undefined ||
@@ -260,6 +264,14 @@ export class Upkeep implements UpkeepRequests {
     return hasFoundDamage ? againMs : untilOthersAreDue(history, archiveContents, lowMs);
   }
 
+  /** Nothing in the storage shows such a loss afterwards, so only this process can report it. */
+  #noteLoss({ history, progress }: SegmentWriter): void {
+    const from = this.lost?.from ?? this.timeLine?.firstRestorableTime;
+    if (from === undefined || this.history !== history.id) return;
+    const toMs = Math.max(progress.stored.endMs, Date.parse(from));
+    this.lost = { from, to: new Date(toMs).toISOString(), cause: "Missing" };
+  }
+
   /** Compares what others have stored with the members' log. Resolves to true if the poll must start over. */
   async #check(
     history: ArchivedHistory,
@@ -321,6 +333,7 @@ export class Upkeep implements UpkeepRequests {
       histories.push(withStretches({ ...history, bases }));
     }
     this.timeLine = timeLineOf({ histories });
+    this.lost = stillLost(this.lost, this.timeLine, Date.now() - this.#options.windowMs);
     const own = histories.find((it) => it.id === id);
     this.history = id;
     this.completeMs = own && completeMsOf(own, histories);
@@ -391,6 +404,17 @@ export class Upkeep implements UpkeepRequests {
     }
     return { problem: problem ?? this.#pruneProblem, hasFoundDamage };
   }
+}
+
+/** The gap ends once its objects are back, or would have expired. */
+function stillLost(
+  lost: Gap | undefined,
+  { firstRestorableTime: first }: TimeLine,
+  windowStartMs: number,
+): Gap | undefined {
+  if (lost === undefined || Date.parse(lost.to) < windowStartMs) return undefined;
+  if (first === undefined) return lost;
+  return Date.parse(first) > Date.parse(lost.to) ? lost : undefined;
 }
 
 function aboutColdRecord(
