@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { playSeed } from "./sweep.ts";
 
 /** Each has broken a rule before. */
-const regressions = [62, 63, 71, 81, 85, 87, 98, 177, 232, 328, 547, 835, 997];
+const regressions = [
+  62, 63, 71, 81, 85, 87, 98, 177, 232, 328, 547, 835, 997, 1795456893, 1908450971,
+];
 const seeds = [...Array.from({ length: 38 }, (_, i) => i + 1), ...regressions];
 
 test("the operator costs no member and no zone, is Ready only with writes, and explains each wait", () => {

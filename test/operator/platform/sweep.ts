@@ -52,6 +52,9 @@ function followAdvice(world: Platform): boolean {
   return true;
 }
 
+const largestRequestMiB = (world: Platform): number =>
+  Math.max(...world.podMemories.map((it) => it.requests));
+
 /** Begins and ends at rest. Returns the kinds of waits that have lasted. */
 function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
   const happen = (events: Events): void => {
@@ -61,18 +64,24 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
       `${name}: ${JSON.stringify([world.cluster.spec.replicas, world.policy, world.machines.map((it) => it.memoryMiB)])}`,
     );
   };
-  const before = serving(world).length;
+  let owed = serving(world).length;
+  const requestMiB = largestRequestMiB(world);
   const wasEven = unevenSpread(world) === undefined;
   const settled = votersOf(world);
+  let fewest = owed;
   happen(squeezes);
   for (let left = pick([1, 2, 3]); left > 0; left--) {
     happen(changes);
     for (let passes = pick([0, 2, 5, 11, 30]); passes > 0; passes--) operator.pass();
+    fewest = Math.min(fewest, world.cluster.spec.replicas);
     if (pick([true, false, false])) operator.kill(pick([3, 30, 600]));
   }
   operator.settle();
-  while (fewerServing(world, before) && followAdvice(world)) operator.settle();
-  assert.ifError(fewerServing(world, before));
+  // The members that stay after a scale-down may take the freed memory for their data. They keep it
+  // if the user scales up again, and the status asks for room.
+  if (largestRequestMiB(world) > requestMiB) owed = fewest;
+  while (fewerServing(world, owed) && followAdvice(world)) operator.settle();
+  assert.ifError(fewerServing(world, owed));
   const isWhole = serving(world).length === world.cluster.spec.replicas;
   const wasForced = votersOf(world).some(
     (it) => world.boundByForce.has(it) && !settled.includes(it),

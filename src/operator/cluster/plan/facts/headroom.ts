@@ -45,7 +45,12 @@ export function restartObstacle(
 ): string | undefined {
   if (headroom === undefined) return undefined;
   const limitMiB = memoryLimitMiB(cluster, nextQuotaBytes) ?? 0;
-  const requestMiB = latchedMemoryRequestMiB(cluster) ?? Number.POSITIVE_INFINITY;
+  const latchedMiB = latchedMemoryRequestMiB(cluster) ?? Number.POSITIVE_INFINITY;
+  // A LimitRange's ratio makes a larger limit raise the lowest request too. A member's node is only
+  // known to have room for what it has granted.
+  const grantedMiB = members.flatMap(({ pod }) => pod?.memory?.grantedMiB ?? []);
+  const isLarger = limitMiB > (memoryLimitMiB(cluster) ?? 0);
+  const requestMiB = Math.min(latchedMiB, ...(isLarger ? grantedMiB : []));
   if (limitMiB > Math.min(headroom.limitMaxMiB, requestMiB * headroom.limitPerRequestMax))
     return `the namespace's LimitRange refuses a memory limit of ${limitMiB}Mi, see kubectl describe limitrange`;
   const pods = members.filter((it) => it.pod !== undefined).length;

@@ -242,6 +242,9 @@ export function memoryProblem(facts: Facts): Problem<"MemoryNotGranted"> | undef
   const cause =
     requestObstacle(facts.observed, neededMiB) ?? refusal ?? facts.status.memoryRefusal?.message;
   if (cause === undefined) return undefined;
-  const message = `make room for the members, or set spec.resources: the data needs a memory request of ${neededMiB}Mi, and ${cause}. The member runs with less, so a node that is short of memory may evict it`;
+  const risk = facts.members.some(lacksCapacity)
+    ? ""
+    : ". The member runs with less, so a node that is short of memory may evict it";
+  const message = `make room for the members, or set spec.resources: the data needs a memory request of ${neededMiB}Mi, and ${cause}${risk}`;
   return { reason: "MemoryNotGranted", message };
 }
