@@ -8,12 +8,13 @@ import { createClock } from "../../src/io/index.ts";
 import { storageUri } from "../../src/operator/cluster/objects/index.ts";
 import { restoreFlags } from "../../src/operator/cluster/plan/empty-start/problem.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
-import type {
-  EtcdBackup,
-  EtcdCluster,
-  EtcdRestore,
-  Job,
-  KubeObject,
+import {
+  type EtcdBackup,
+  type EtcdCluster,
+  type EtcdRestore,
+  inResourceTerms,
+  type Job,
+  type KubeObject,
 } from "../../src/operator/types/index.ts";
 import { inFlagTerms } from "../../src/plugin/backups/restore.ts";
 import { runPlugin } from "../../src/plugin/index.ts";
@@ -374,4 +375,9 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
       });
     }
   }
+});
+
+test("a restore's advice to take another name has the plugin's flag", () => {
+  const advice = inResourceTerms("To restore that, set --cluster=shop/orders.");
+  assert.match(inFlagTerms(advice), / --source-cluster=shop\/orders\.$/);
 });

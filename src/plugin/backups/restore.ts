@@ -329,14 +329,15 @@ async function readSourceObject(
   return readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context);
 }
 
-/** Rewrites a message of the operator or its Jobs that names the field for private keys, so that it names the flag --identity. */
+/** Rewrites a message of the operator or its Jobs, so that it names --identity and --source-cluster in place of their fields. */
 export const inFlagTerms = (message: string): string =>
   message
     .replace(
       "to --identity-file, or on Kubernetes to the Secret of",
       "to a Secret, and name that in",
     )
-    .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET");
+    .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET")
+    .replaceAll("source.location.cluster: ", "--source-cluster=");
 
 const restoreReporter: ProgressReporter<EtcdRestore> = {
   lines: ({ status }) =>
