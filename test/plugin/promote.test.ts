@@ -50,14 +50,17 @@ async function promote(flags: string, ...states: object[]) {
 }
 
 test("after an ordinary disaster, --force names the unarchived writes and asks nothing", async () => {
-  for (const more of [
-    {},
-    { state: "Failing", problem: "No such bucket." },
-    { state: "Starting" },
-  ]) {
+  const { code, printed, written } = await promote("--force", standbyWith(held));
+  assert.deepEqual([code, written], [0, forced]);
+  assert.match(printed, /not archived.*revision 40.*2026-01-01T00:00:00Z/);
+});
+
+test("--force says that archived writes are lost too, unless the standby follows", async () => {
+  for (const more of [{ state: "Failing", problem: "AccessDenied." }, { state: "Starting" }]) {
     const { code, printed, written } = await promote("--force", standbyWith({ ...held, ...more }));
     assert.deepEqual([code, written], [0, forced]);
-    assert.match(printed, /not archived.*revision 40.*2026-01-01T00:00:00Z/);
+    assert.match(printed, /archived or not.*revision 40.*2026-01-01T00:00:00Z/);
+    assert.doesNotMatch(printed, /has not archived/);
   }
 });
 

@@ -76,5 +76,10 @@ export function consentRemedy(
     "spec.pair.consent": value,
     ...(cluster.spec.pair?.primary !== primary && { "spec.pair.primary": primary }),
   };
-  return editRemedy(set, `any writes that only ${action === "follow" ? own : other} has`);
+  // These two go on without the storage.
+  const archived = action === "force" || action === "reopen" ? ", archived or not" : "";
+  return editRemedy(
+    set,
+    `any writes that only ${action === "follow" ? own : other} has${archived}`,
+  );
 }

@@ -53,6 +53,9 @@ export class User {
       const { remedies = [] } = this.#pair.plans.get(site.side) ?? {};
       for (const remedy of remedies)
         assert.ok(shown.includes(remedyText(remedy)), `no message says: ${remedyText(remedy)}`);
+      // Force goes on without the storage.
+      for (const text of site.bucket.isDown ? remedies.map(remedyText) : [])
+        if (/--force|to force-/.test(text)) assert.match(text, /archived or not/);
       return remedies
         .filter((remedy) => this.#applies(site, remedy))
         .map((remedy) => ({ site, remedy }));

@@ -44,7 +44,10 @@ export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent
     },
     demote: isReplaced ? demotion : undefined,
     advice: {
-      toForce: editRemedy({ [`${standby}.promote`]: "Force" }, "the source's later writes"),
+      toForce: editRemedy(
+        { [`${standby}.promote`]: "Force" },
+        "the source's later writes, archived or not",
+      ),
       toFollow: editRemedy(
         { [`${standby}.replaces`]: clusterID ?? "" },
         "any writes that only this cluster has",

@@ -167,7 +167,7 @@ export function standbyWait(facts: Facts, job: string): Plan | undefined {
   const force = commandRemedy(
     sideOf(facts.cluster),
     ["promote", "--force"],
-    "the writes that the standby lacks",
+    `all writes${status.replayedTime ? ` after ${status.replayedTime}` : " that the standby lacks"}, archived or not`,
   );
   const whole = isPromotionBlocked ? advise`${advice}. To promote now, ${force}` : advice;
   return { ...wait, problem: { reason: "StandbyFailing", ...whole } };
