@@ -272,7 +272,7 @@ export class MemoryTier {
       const tombstone = head >= tombstoneMark;
       const length = head & ~tombstoneMark;
       const keyAt = at + headerBytes;
-      const valueStart = keyAt + revKeyBytes + (tombstone ? 1 : 0);
+      const end = keyAt + revKeyBytes + (tombstone ? 1 : 0) + length;
       const main = readU64(b, keyAt + 1);
       const sub = readU64(b, keyAt + 10);
       const hash = hashOf(main, sub);
@@ -286,10 +286,10 @@ export class MemoryTier {
           this.#toBack(slab);
           return;
         }
-        if (stays(word)) this.#move(shard, slot, b.subarray(at, valueStart + length));
+        if (stays(word)) this.#move(shard, slot, new Uint8Array(b.buffer, at, end - at));
         else this.#take(shard, slot);
       }
-      at = valueStart + length;
+      at = end;
     }
     this.#drop(slab);
   }

@@ -376,7 +376,8 @@ export class WatchHub {
     const kv = tombstone ? deletedKeyValue(key, main) : read({ main: main as Revision, sub });
     const readable = prevMain !== 0 && main - 1 >= from;
     const prev = readable ? read({ main: prevMain as Revision, sub: prevSub }) : undefined;
-    if (kv === undefined || (readable && prev === undefined)) return undefined;
+    // A batch that lacks a row begins again after the fetch, so its later events are not encoded yet.
+    if (kv === undefined || !missing.none) return undefined;
     return encodeEvent(tombstone, kv, prev, isOneOfMany);
   }
 
