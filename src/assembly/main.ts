@@ -72,6 +72,7 @@ import { type MemberTls, openTls } from "./tls.ts";
 import { tryMemberTls } from "./tls-trial.ts";
 import { openTracing } from "./tracing.ts";
 import { setCollectorFlags, setCompilerFlags } from "./v8-flags.ts";
+import { limitYoungGeneration } from "./young-generation.ts";
 
 const leaderTransferMs = 500;
 /** Once the member stops, its last answers and errors get this long to reach their clients. */
@@ -327,6 +328,7 @@ class ServerProcess {
       },
     };
     setCollectorFlags(containerLimit());
+    limitYoungGeneration();
     returnMemoryWhenQuiet(this.#logger);
     await refuseUnfinishedRestore(options, ports);
     await refuseCopiedSnapshot(disk, options.dataDir);
