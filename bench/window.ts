@@ -1,6 +1,6 @@
 // One workload on one cluster for some seconds, by the Go client of e2e/tools/bench.
 
-import { spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { type Command, CpuGroups } from "../rigs/cgroups.ts";
 import type { Member } from "../rigs/members/member.ts";
@@ -43,12 +43,15 @@ export async function measureWindow(
   if (row.isBusy)
     for (let i = 0; i < 2 * availableParallelism(); i++) others.use(start(alone(busyLoop)));
   const [file, ...words] = alone([tool, ...args]);
-  const { status, stdout, stderr, error } = spawnSync(file, words, {
-    encoding: "utf8",
-    timeout: loadTimeoutMs + Math.ceil(1000 * (warmupSeconds + seconds)),
-  });
-  if (status !== 0) throw new Error(error?.message ?? stderr.trim());
-  return JSON.parse(stdout) as Measurement;
+  const timeout = loadTimeoutMs + Math.ceil(1000 * (warmupSeconds + seconds));
+  const { promise, resolve, reject } = Promise.withResolvers<string>();
+  const client = execFile(file, words, { timeout }, (error, stdout, stderr) =>
+    error === null ? resolve(stdout) : reject(new Error(stderr.trim() || error.message)),
+  );
+  const kill = (): void => void client.kill();
+  process.once("exit", kill);
+  others.defer(() => void process.off("exit", kill));
+  return JSON.parse(await promise) as Measurement;
 }
 
 /** It also ends by itself, in case the benchmark is killed. */

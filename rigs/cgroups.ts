@@ -165,6 +165,13 @@ export class MemoryGroup extends Group {
     return Number(readFileSync(this.file("memory.max_usage_in_bytes", "memory.peak"), "utf8"));
   }
 
+  /** What Kubernetes shows and evicts by: the group's memory without its inactive file pages. */
+  workingSetBytes(): number {
+    const used = Number(readFileSync(this.file("memory.usage_in_bytes", "memory.current"), "utf8"));
+    const inactive = this.version === 1 ? "total_inactive_file" : "inactive_file";
+    return used - counterIn(this.file("memory.stat", "memory.stat"), inactive);
+  }
+
   /** How many processes the kernel has killed for lack of memory. */
   kills(): number {
     return counterIn(this.file("memory.oom_control", "memory.events"), "oom_kill");

@@ -4,6 +4,7 @@
 //     [--commit HASH]... [--checkout FOLDER]...
 
 import { join } from "node:path";
+import { MemoryGroup } from "../../rigs/cgroups.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { buildOptions, buildServers } from "../builds.ts";
 import { startCluster } from "../cluster.ts";
@@ -13,6 +14,7 @@ import {
   etcdVersion,
   exitOnSignals,
   machine,
+  memoryBytesOf,
   parseFlags,
   pattern,
   positive,
@@ -46,9 +48,24 @@ const oracle = etcd() ?? refuse("building etcd needs Go");
 const samples: Sample[] = [];
 let stolenShareMax = 0;
 
+function groupFor({ name, limitBytes }: Scene): MemoryGroup | undefined {
+  try {
+    return limitBytes === undefined ? undefined : new MemoryGroup(limitBytes);
+  } catch (error) {
+    console.error(`  "${name}" runs without a memory limit or a working set: ${messageOf(error)}`);
+    return undefined;
+  }
+}
+
 async function run(scene: Scene, program: Program): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const cluster = await startCluster(program, scene.members, "tls", stack);
+  const group = stack.use(groupFor(scene));
+  const command = group?.wrap(program.command) ?? program.command;
+  const cluster = await startCluster({ ...program, command }, scene.members, "tls", stack);
+  const memory: Stage["memory"] = () => ({
+    residentBytes: memoryBytesOf(cluster.members[0]!.pid!, "VmRSS"),
+    ...(group && { workingSetBytes: group.workingSetBytes() }),
+  });
   const measure: Stage["measure"] = async (work, seconds, warmupSeconds) => {
     const load = { tool, sizes: fullSizes, seconds, warmupSeconds };
     const window = await measureWindow(load, cluster, work);
@@ -56,7 +73,7 @@ async function run(scene: Scene, program: Program): Promise<void> {
     stolenShareMax = Math.max(stolenShareMax, window.stolenShare);
     return window;
   };
-  for await (const figure of scene.run({ seconds, measure })) {
+  for await (const figure of scene.run({ seconds, measure, memory })) {
     console.error(
       `  ${program.name}, ${figure.work}: ${figure.name}: ${figure.value?.toFixed(2) ?? "-"}`,
     );

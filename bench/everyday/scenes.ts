@@ -1,7 +1,7 @@
 // What `npm run bench -- everyday` measures, and the threshold of each figure.
 
 import type { MemberCount, Row } from "../matrix.ts";
-import type { Measurement } from "../report.ts";
+import { type Measurement, mean } from "../report.ts";
 
 /** The highest value that holds. */
 export interface Threshold {
@@ -25,12 +25,16 @@ export interface Stage {
   /** Windows, rests and numbers of bursts shrink in proportion to it. */
   readonly seconds: number;
   readonly measure: (work: Work, seconds: number, warmupSeconds: number) => Promise<Measurement>;
+  /** Of the first member, now. The working set is known only in a scene with a memory limit. */
+  readonly memory: () => { readonly residentBytes: number; readonly workingSetBytes?: number };
 }
 
 /** Each scene gets a new cluster with TLS. */
 export interface Scene {
   readonly name: string;
   readonly members: MemberCount;
+  /** For a scene with one member. */
+  readonly limitBytes?: number;
   readonly run: (stage: Stage) => AsyncIterable<Figure>;
 }
 
@@ -46,11 +50,11 @@ type Flags = Readonly<Record<string, string | number | boolean>>;
 const flagsOf = (flags: Flags) => (): string[] =>
   Object.entries({ ...objects, ...flags }).map(([name, value]) => `-${name}=${value}`);
 
-const paced = (rate: number): Work => ({
+const paced = (rate: number, own: Flags = {}): Work => ({
   workload: "paced",
   clients: 1000,
   conns: 3,
-  flags: flagsOf({ rate }),
+  flags: flagsOf({ rate, ...own }),
 });
 
 function bursts({ seconds, measure }: Stage, count: number, own: Flags): Promise<Measurement> {
@@ -131,6 +135,20 @@ async function* overwriting(stage: Stage): AsyncIterable<Figure> {
   yield figure("kB a write at the device", divided(deviceBytesPerOp, 1000));
 }
 
+async function* controlPlane({ seconds, measure, memory }: Stage): AsyncIterable<Figure> {
+  const flags = { "key-space": 10_000, "value-size": 4096, "compact-every": 8000 };
+  const samples: ReturnType<Stage["memory"]>[] = [];
+  using _sampling = setInterval(() => samples.push(memory()), 1000);
+  await measure({ ...paced(500, flags), conns: 1 }, seconds, seconds);
+  const meanMiB = (of: "residentBytes" | "workingSetBytes"): number | undefined => {
+    const values = samples.slice(-Math.ceil(seconds)).flatMap((sample) => sample[of] ?? []);
+    return values.length === 0 ? undefined : mean(values) / 2 ** 20;
+  };
+  const figure = figureOf("control plane with 40 MiB, one member");
+  yield figure("resident MiB", meanMiB("residentBytes"), { timesEtcd: 1 });
+  yield figure("working set, MiB", meanMiB("workingSetBytes"));
+}
+
 export const scenes: readonly Scene[] = [
   {
     name: "50 writes a second, then idle",
@@ -143,4 +161,6 @@ export const scenes: readonly Scene[] = [
   { name: "500 writes a second", members: 3, run: (stage) => atRate(stage, 500, 0.9) },
   { name: "bursts", members: 3, run: inBursts },
   { name: "overwrite", members: 1, run: overwriting },
+  // The operator's default limit for a volume of 5Gi.
+  { name: "control plane", members: 1, limitBytes: 3 * 2 ** 30, run: controlPlane },
 ];

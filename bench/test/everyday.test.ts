@@ -48,7 +48,7 @@ test("a warm window follows 20,000 writes and a lead at its own rate, also in a 
         writes += rate * (leadSeconds + windowSeconds);
         return {} as Measurement;
       };
-      await Array.fromAsync(scene.run({ seconds, measure }));
+      await Array.fromAsync(scene.run({ seconds, measure, memory: () => ({ residentBytes: 0 }) }));
       assert.ok(last.writesBefore >= 20_000, `${scene.name}: ${last.writesBefore}`);
       assert.ok(last.leadSeconds > 0);
     }

@@ -16,6 +16,7 @@ import (
 
 var (
 	pacedRate   = flag.Float64("rate", 50, "paced: writes a second; with 0, the clients only watch")
+	pacedEvery  = flag.Int64("compact-every", 0, "paced: after so many writes, compact those before them, as kube-apiserver does")
 	burstCount  = flag.Int("bursts", 4, "bursts: how many")
 	burstWrites = flag.Int("writes", 5000, "bursts: the writes of each")
 	burstRest   = flag.Duration("rest", 0, "bursts: the pause before each")
@@ -105,6 +106,11 @@ func preparePaced(ctx context.Context, b *bench) (*load, error) {
 			w.onceSince(due, updates.op)
 			if b.phase.Load() == measuring {
 				dueByRevision.Store(w.written, due)
+			}
+			if every, done := *pacedEvery, w.written-before; every > 0 && done > every && done%every == 0 {
+				if _, err := b.connections[0].Compact(ctx, w.written-every); err != nil {
+					w.failed(err)
+				}
 			}
 		})
 		time.Sleep(length - time.Since(began))
