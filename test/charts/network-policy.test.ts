@@ -1,7 +1,9 @@
 // Evaluates the chart's NetworkPolicies for the pods that the operator builds.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import {
@@ -20,6 +22,7 @@ interface Selector {
 interface Peer {
   readonly podSelector?: Selector;
   readonly namespaceSelector?: Selector;
+  readonly ipBlock?: { readonly cidr: string };
 }
 interface Rule {
   readonly from?: readonly Peer[];
@@ -35,16 +38,20 @@ interface Policy {
 interface End {
   readonly labels?: Labels | undefined;
   readonly isElsewhere?: boolean;
+  /** A server's address, as a block of one. */
+  readonly cidr?: string;
 }
 
 const selects = ({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean =>
   Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
   matchExpressions.every((e) => e.values.includes(labels[e.key] ?? "") === (e.operator === "In"));
 
-const isPeer = (peer: Peer, { labels, isElsewhere }: End): boolean =>
-  labels !== undefined &&
-  (!isElsewhere || !!peer.namespaceSelector) &&
-  selects(peer.podSelector ?? {}, labels);
+const isPeer = (peer: Peer, { labels, isElsewhere, cidr }: End): boolean =>
+  peer.ipBlock
+    ? peer.ipBlock.cidr === cidr
+    : labels !== undefined &&
+      (!isElsewhere || !!peer.namespaceSelector) &&
+      selects(peer.podSelector ?? {}, labels);
 
 function allows(policies: readonly Policy[], from: End, to: End, port: number): boolean {
   const passes = (own: End, other: End, side: "ingress" | "egress"): boolean => {
@@ -104,6 +111,41 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
   assert.deepEqual(open(archiver, member), [2379]);
   for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver]) {
     assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443, 5353], []]);
+  }
+});
+
+test("the checklist's values let Jobs reach their own token service, and no other", {
+  skip,
+}, async () => {
+  const services: Readonly<Record<string, readonly [cidr: string, port: number]>> = {
+    "GKE with Dataplane V2": ["169.254.169.254/32", 80],
+    "GKE without Dataplane V2": ["169.254.169.252/32", 988],
+    "EKS Pod Identity": ["169.254.170.23/32", 80],
+    "EKS Pod Identity with IPv6": ["fd00:ec2::23/128", 80],
+  };
+  const page = readFileSync(new URL("../../docs/production.md", import.meta.url), "utf8");
+  const rows = [...page.matchAll(/^\| (.+) \| `(\[.+\])`/gm)];
+  assert.equal(rows.length, Object.keys(services).length + 1);
+  const member = { labels: { "quoin.dev/cluster": "demo", "quoin.dev/component": "member" } };
+  const jobs = [
+    buildSaveJob(backup(), cluster(), "image"),
+    buildInspectJob(cluster(), "demo-a", "c", "image"),
+    buildArchiver({ schedule: schedule(), cluster: cluster(), defaultImage: "" }),
+  ].map(({ spec }): End => ({ labels: spec?.template.metadata?.labels }));
+  for (const [, identity = "", values] of [...rows, ["", "the defaults"]]) {
+    const networkPolicy = { enabled: true, ...(values && { storage: parse(values) }) };
+    const policies = [...(await render("etcd-cluster", { name: "demo", networkPolicy })).values()]
+      .filter((it) => it.kind === "NetworkPolicy")
+      .map((it) => it.spec as Policy);
+    const reached = (from: End): string[] =>
+      Object.entries(services).flatMap(([name, [cidr, port]]) =>
+        allows(policies, from, { cidr }, port) ? name : [],
+      );
+    assert.deepEqual(reached(member), [], identity);
+    for (const job of jobs) {
+      assert.deepEqual(reached(job), identity in services ? [identity] : [], identity);
+      assert.ok(allows(policies, job, {}, 443), identity);
+    }
   }
 });
 
