@@ -70,7 +70,9 @@ test("a pod's token and a principal's secret are exchanged, and a wrong one is d
   assert.deepEqual(await list(true, { AZURE_FEDERATED_TOKEN_FILE }), []);
   assert.deepEqual(await list(false, { AZURE_CLIENT_SECRET: "right" }), []);
   await assert.rejects(list(false, { AZURE_CLIENT_SECRET: "wrong" }), { code: "AccessDenied" });
-  await assert.rejects(list(true, {}), /azure.workload.identity\/use/);
+  await assert.rejects(list(true, {}), /set .*AZURE_FEDERATED_TOKEN_FILE/);
+  const pod = { KUBERNETES_SERVICE_HOST: "127.0.0.1" };
+  await assert.rejects(list(true, pod), /azure.workload.identity\/use/);
 
   await t.test("a busy token service is asked again", async () => {
     troubles.push([503, ""], [429, ""], [502, "<p/>"], [500, '{"error":"server_error"}']);

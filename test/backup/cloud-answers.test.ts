@@ -12,6 +12,7 @@ import { type TestContext, test } from "node:test";
 import { writeText } from "../../rigs/certificates.ts";
 import { storeObject } from "../../src/backup/archive/write.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
+import { retries } from "../../src/backup/storage/remote/retry.ts";
 import { failsAs, listed, lockForAnHour, put } from "../compat/backup/contract.ts";
 
 type Answer = (response: ServerResponse, request: IncomingMessage, body: string) => void;
@@ -404,4 +405,46 @@ test("azure: retries store no further locked blob until its policy may be locked
   const write = (key: string) => storeObject(destination, key, 1, [Buffer.from("x")], lock);
   for (const key of ["1", "2"]) await assert.rejects(write(key), failsAs("AccessDenied", /lock 1/));
   await write("3");
+});
+
+test("missing credentials name a Secret only in a pod", async () => {
+  const endpoint = "http://127.0.0.1:1";
+  for (const [options, variable] of [
+    [{ kind: "gcs", endpoint, bucket: "b" }, "GOOGLE_APPLICATION_CREDENTIALS"],
+    [{ kind: "azure", endpoint, storageAccount: "fake", container: "c" }, "AZURE_STORAGE_KEY"],
+  ] as const) {
+    const onHost = new RegExp(`^(?!.*Secret).*${variable}`);
+    await assert.rejects(openDestination(options, undefined, {}), failsAs("InvalidConfig", onHost));
+    await assert.rejects(
+      openDestination(options, undefined, { KUBERNETES_SERVICE_HOST: "127.0.0.1" }),
+      failsAs("InvalidConfig", /credentialsSecretRef/),
+    );
+  }
+});
+
+test("in a pod, a token service that gives no answer is blamed on network policies", async (t) => {
+  const server = createServer((request) => request.socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  t.mock.property(process, "env", { ...process.env, KUBERNETES_SERVICE_HOST: "127.0.0.1" });
+  const stop = new AbortController();
+  const options = {
+    kind: "gcs",
+    endpoint: `http://${host}`,
+    bucket: "b",
+    gkeEnvironment: true,
+  } as const;
+  const destination = await openDestination(options, stop.signal, { GCE_METADATA_HOST: host });
+  t.after(() => destination.close());
+  // The last attempt would come after a minute, with the same error as the first.
+  let failure: unknown;
+  const onRetry = (error: unknown): void => {
+    failure = error;
+    stop.abort();
+  };
+  retries.subscribe(onRetry);
+  t.after(() => retries.unsubscribe(onRetry));
+  await assert.rejects(listed(destination, ""), { code: "Interrupted" });
+  assert.match(String(failure), /get a token.*network policy.*networkPolicy\.storage/);
 });

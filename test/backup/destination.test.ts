@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { destinationFrom, openDestination } from "../../src/backup/storage/destination.ts";
+import { withStorageUrl } from "../../src/backup/storage/flags.ts";
 
 const from = (flags: Record<string, string>) => destinationFrom(new Map(Object.entries(flags)));
 
@@ -56,9 +57,29 @@ test("destinationFrom() refuses an endpoint with a password and does not repeat 
     from({ "s3-bucket": "b", "s3-endpoint": "http://me:hunter2@s3" });
     assert.fail("it was taken");
   } catch (error) {
-    assert.match(String(error), /--s3-endpoint .*credentialsSecretRef/);
+    assert.match(String(error), /--s3-endpoint .*credentials/);
     assert.doesNotMatch(String(error), /hunter2/);
   }
+});
+
+test("a location with a server in place of a bucket is refused with the right form", () => {
+  const flagsOf = (url: string) => Object.fromEntries(withStorageUrl(new Map(), url));
+  for (const [url, message] of [
+    ["s3://minio:9000/bucket", /s3:\/\/BUCKET.* --s3-endpoint=https:\/\/minio:9000/],
+    ["s3://[::1]:9000/bucket", /--s3-endpoint=https:\/\/\[::1\]:9000/],
+    ["gs://fake:4443/bucket", /gs:\/\/BUCKET.* --gcs-endpoint=https:\/\/fake:4443/],
+    ["azure://c@azurite:10000/x", /CONTAINER@ACCOUNT.* --azure-endpoint=https:\/\/azurite:10000/],
+    ["s3://bucket.s3.amazonaws.com/x", /write s3:\/\/BUCKET(?!.*endpoint)/],
+    ["bucket.s3.amazonaws.com/x", /s3:\/\/BUCKET.* \.\//],
+    ["storage.googleapis.com/bucket", /gs:\/\/BUCKET/],
+  ] as const) {
+    assert.throws(() => flagsOf(url), { code: "InvalidConfig", message });
+  }
+  // Ceph writes a tenant's bucket with a colon.
+  for (const bucket of ["tenant:bucket", "backups.example.com"]) {
+    assert.equal(flagsOf(`s3://${bucket}/x`)["s3-bucket"], bucket);
+  }
+  assert.match(flagsOf("./bucket.s3.amazonaws.com")["directory"] ?? "", /amazonaws\.com$/);
 });
 
 test("openDestination() refuses a CA file that is missing or holds no certificate", async () => {

@@ -198,7 +198,7 @@ test("a volume that may not be written is AccessDenied", async (t) => {
   if (isRoot) execFileSync("mount", ["-t", "tmpfs", "-o", "ro", "quoin-test", root]);
   else fs.chmodSync(root, 0o500);
   try {
-    const message = /fsGroup/;
+    const message = /user write to .* read-only/;
     const isDenied = isError("AccessDenied", message);
     await assert.rejects(opened(root).create(key, { sizeBytes: 1 }), isDenied);
   } finally {

@@ -31,8 +31,30 @@ test("waitForCredentials() fails at once when the role is refused or there is no
   const nothing = { AWS_EC2_METADATA_DISABLED: "true" };
   await assert.rejects(waitForCredentials(away, nothing, hourMs, undefined), {
     code: "AccessDenied",
-    message: /Set credentialsSecretRef/,
+    message: /no credentials/,
   });
+});
+
+test("waitForCredentials() advises a Secret in a pod, and the file and the variables elsewhere", async () => {
+  const failure = (env: object, message: RegExp): Promise<void> =>
+    assert.rejects(
+      waitForCredentials(away, { AWS_EC2_METADATA_DISABLED: "true", ...env }, 1, undefined),
+      { message },
+    );
+  const pod = { KUBERNETES_SERVICE_HOST: "127.0.0.1" };
+  await failure(pod, /Set credentialsSecretRef/);
+  await failure({}, /^(?!.*(Secret|Job)).*AWS_ACCESS_KEY_ID.*\[default\] in ~\/\.aws\/credentials/);
+  await failure({ AWS_SHARED_CREDENTIALS_FILE: "/keys", AWS_PROFILE: "p" }, /\[p\] in \/keys/);
+  await failure(agent, /^(?!.*(policy|Job)).*token service/);
+});
+
+test("waitForCredentials() names network policies in a pod, whether they reject or drop packets", async () => {
+  const env = { ...agent, KUBERNETES_SERVICE_HOST: "127.0.0.1" };
+  for (const load of [away, silent]) {
+    await assert.rejects(waitForCredentials(load, env, 1, undefined), {
+      message: /network policy.*networkPolicy\.storage/,
+    });
+  }
 });
 
 test("waitForCredentials() ends when the Job is told to stop", async () => {

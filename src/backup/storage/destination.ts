@@ -76,6 +76,18 @@ export function storageOf(destination: BackupDestination, mounts = firstMounts):
 
 export const uriForms = all.map((kind) => kind.uriForm).join(" or ");
 
+/** Whether a name is a server of AWS, Google or Azure. Other names with dots may be buckets or folders. */
+export const isCloudHost = (name: string): boolean =>
+  /(^|[.@])(amazonaws\.com|storage\.googleapis\.com|blob\.core\.windows\.net)$/i.test(name);
+
+/** The clouds' own servers need no flag. */
+function endpointAdvice({ field, flags }: AnyKind, authority: string): string {
+  const flag = `${field}-endpoint`;
+  if (!(flag in flags) || isCloudHost(authority)) return "";
+  const server = authority.replace(/.*@/, "");
+  return `, and name the server by --${flag}=https://${server}, or with http:// if it has no TLS`;
+}
+
 /**
  * Splits scheme://authority/path. `at` gives the storage with a folder in it. Undefined for other
  * text. Throws BackupError InvalidConfig.
@@ -99,6 +111,11 @@ export function parseStorageUri(
   }
   const kind = all.find((it) => it.scheme === scheme?.toLowerCase());
   if (kind === undefined) return undefined;
+  if (/:\d+$/.test(authority) || isCloudHost(authority)) {
+    throw invalidFlags(
+      `${quoted(uri)} has a server's address in it; write ${kind.uriForm}${endpointAdvice(kind, authority)}`,
+    );
+  }
   return {
     path: trimSlashes(path),
     at: (folder) => ({ [kind.field]: kind.fieldsAt(authority, folder, pluginFlag) }),

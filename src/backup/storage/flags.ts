@@ -5,7 +5,7 @@ import { type FlagSpec, flag } from "../../cli/index.ts";
 import { quoted } from "../../lib/text/quoted.ts";
 import { slipIn, slipInUrl } from "../../lib/text/typing-slips.ts";
 import { checkPath } from "../typed-path.ts";
-import { parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
+import { isCloudHost, parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
 import { invalidFlags, type Variables } from "./kind.ts";
 
 const section = "Storage (S3 takes its credentials from $AWS_* or the SDK's default chain)";
@@ -50,6 +50,11 @@ export function withStorageUrl(
 function flagsOfUrl(url: string): [string, string][] {
   // An unset variable in a script must not mean the current folder.
   if (url.trim() === "") throw invalidFlags(`the storage's URL is empty; give ${urlForms}`);
+  if (isCloudHost(url.split("/", 1)[0] as string) && !url.includes(":")) {
+    throw invalidFlags(
+      `${quoted(url)} begins with a cloud's server; give ${urlForms}. Begin such a path with ./`,
+    );
+  }
   const isFileUrl = /^file:\/\/\//i.test(url);
   // A mistyped s3:/bucket must not become a folder on this machine.
   if (isFileUrl || !/^[^/]*:/.test(url)) {

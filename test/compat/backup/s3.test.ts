@@ -345,6 +345,6 @@ test("TLS with a CA of one's own works with caFile and is refused without", asyn
   assert.equal(sha256(await get(trusting, key)), sha256(bytes));
   await assert.rejects(
     put(await open({ endpoint: secure.endpoint }), freshKey(), bytes),
-    failsAs("DestinationUnreachable", /not trusted.*caSecretRef/),
+    failsAs("DestinationUnreachable", /not trusted.*its CA/),
   );
 });

@@ -11,6 +11,7 @@ import type { TokenCredential } from "@azure/identity";
 import { StorageSharedKeyCredential } from "@azure/storage-blob";
 import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
+import { byPlace } from "../place.ts";
 import type { AzureOptions } from "./options.ts";
 
 export interface AzureAccess {
@@ -58,7 +59,7 @@ export async function azureAccess(
     usesWorkloadIdentity ? "FEDERATED_TOKEN_FILE" : "CLIENT_SECRET",
   );
   if (!tenantId || !clientId || !secretOrTokenFile)
-    throw invalidFlags(usesWorkloadIdentity ? noIdentity : noSecret);
+    throw invalidFlags(byPlace(usesWorkloadIdentity ? noIdentity : noSecret, env));
   if (options.endpoint?.startsWith("http:")) {
     throw invalidFlags(`A token cannot be sent to ${options.endpoint}; use https`);
   }
@@ -98,10 +99,19 @@ export async function azureAccess(
   return { tokens: { getToken } };
 }
 
-const noIdentity =
-  'The pod has no workload identity of Azure; put azure.workload.identity/use: "true" into job.labels, ' +
-  "and give job.serviceAccountName the annotation azure.workload.identity/client-id";
-const noSecret =
-  "There are no credentials for Azure; set azure.inheritFromAzureAD, or give the Secret that " +
-  "credentialsSecretRef names AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_TENANT_ID, " +
-  "AZURE_CLIENT_ID and AZURE_CLIENT_SECRET";
+const noIdentity = {
+  pod:
+    'The pod has no workload identity of Azure; put azure.workload.identity/use: "true" into job.labels, ' +
+    "and give job.serviceAccountName the annotation azure.workload.identity/client-id",
+  host:
+    "There is no workload identity of Azure; set AZURE_TENANT_ID, AZURE_CLIENT_ID and " +
+    "AZURE_FEDERATED_TOKEN_FILE, or leave out --azure-inherit-from-azure-ad",
+};
+const secretVariables =
+  "AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET";
+const noSecret = {
+  pod:
+    "There are no credentials for Azure; set azure.inheritFromAzureAD, or give the Secret that " +
+    `credentialsSecretRef names ${secretVariables}`,
+  host: `There are no credentials for Azure; set ${secretVariables}`,
+};

@@ -1,6 +1,7 @@
 /** What the flags and fields of Google's and Azure's storages have in common. */
 
 import { type FlagValue, invalidFlags, type Mounts, prefixOf } from "../kind.ts";
+import { placeOfCredentials } from "../place.ts";
 
 interface CommonFields {
   readonly prefix?: string;
@@ -50,7 +51,7 @@ export function commonOptions<Kind extends string>(
   ) {
     throw invalidFlags(
       `--${kind}-endpoint must be a URL such as https://storage.example.com, without a user or a ` +
-        "query; credentials go into the Secret that credentialsSecretRef names",
+        `query; credentials go into ${placeOfCredentials()}`,
     );
   }
   const caFile = flag(`${kind}-ca-file`);

@@ -2,6 +2,7 @@
 
 import { messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
+import { tokenServiceAdvice } from "../place.ts";
 import type { ObjectBody } from "../remote/download.ts";
 import { defaultTiming, retry } from "../remote/retry.ts";
 import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
@@ -107,7 +108,10 @@ export class CloudSession {
     const network = transientTokenErrors.test(text)
       ? unreachable
       : networkVerdict(error, this.service.refusalOf(error)?.status);
-    const judged = network ?? verdict("AccessDenied", this.service.advice.AccessDenied);
+    const judged =
+      network === unreachable
+        ? { ...unreachable, advice: tokenServiceAdvice() }
+        : (network ?? verdict("AccessDenied", this.service.advice.AccessDenied));
     return described(judged, `Could not get a token for ${this.uri}`, text);
   }
 }

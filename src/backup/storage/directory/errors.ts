@@ -3,6 +3,7 @@
 import { statfsSync } from "node:fs";
 import { isDiskFull, messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
+import { byPlace } from "../place.ts";
 
 const deniedCodes = new Set(["EACCES", "EPERM", "EROFS"]);
 /** Errors of network file systems and disks that may be temporary. */
@@ -34,10 +35,13 @@ export function directoryError(
     );
   }
   if (deniedCodes.has(code)) {
+    const advice = byPlace({
+      pod: `Let the Job's user write to ${at.directory} (fsGroup of the pod, owner of the folder)`,
+      host: `Let this user write to ${at.directory}`,
+    });
     return new BackupError(
       "AccessDenied",
-      `${what} Earlier backups are untouched. Let the Job's user write to ${at.directory} (fsGroup ` +
-        `of the pod, owner of the folder), and check that the volume is not mounted read-only.`,
+      `${what} Earlier backups are untouched. ${advice}, and check that the volume is not mounted read-only.`,
     );
   }
   if (unreachableCodes.has(code)) {

@@ -23,6 +23,7 @@ import { readAnyText } from "../../../lib/text/text.ts";
 import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
+import { byPlace } from "../place.ts";
 import type { GcsOptions } from "./options.ts";
 
 /** Setting an object's retention needs this scope. The account's roles still limit what it may do. */
@@ -88,9 +89,13 @@ function credentialsText(env: Variables): [text: string, place: string] {
   const { GOOGLE_CREDENTIALS: text, GOOGLE_APPLICATION_CREDENTIALS: file } = env;
   if (text) return [text, "GOOGLE_CREDENTIALS"];
   if (!file) {
+    const pod =
+      "set gcs.gkeEnvironment, or put a key under GOOGLE_CREDENTIALS into the Secret that credentialsSecretRef names";
+    const host =
+      "name a key's JSON file in GOOGLE_APPLICATION_CREDENTIALS, or put its text into GOOGLE_CREDENTIALS. " +
+      "On Compute Engine, --gcs-gke-environment uses the machine's identity";
     throw invalidFlags(
-      "There are no credentials for Google Cloud Storage; set gcs.gkeEnvironment, or put a key " +
-        "under GOOGLE_CREDENTIALS into the Secret that credentialsSecretRef names",
+      `There are no credentials for Google Cloud Storage; ${byPlace({ pod, host }, env)}`,
     );
   }
   try {

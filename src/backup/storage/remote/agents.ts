@@ -9,6 +9,7 @@ import { certificatesIn, pemText } from "../../../lib/secrets/pem.ts";
 import { pemDialOptions, verifyingAgent } from "../../../trust/index.ts";
 import { BackupError } from "../../errors.ts";
 import type { Variables } from "../kind.ts";
+import { byPlace } from "../place.ts";
 import { proxyVariables } from "./proxy.ts";
 
 export interface Agents {
@@ -37,13 +38,16 @@ export function readCa(file: string): string {
   } catch (error) {
     throw new BackupError(
       "InvalidConfig",
-      `The CA file ${file} cannot be read: ${messageOf(error)}. Nothing was done; check that ` +
-        "caSecretRef's Secret has the key ca.crt.",
+      `The CA file ${file} cannot be read: ${messageOf(error)}. Nothing was done; check ` +
+        byPlace({
+          pod: "that caSecretRef's Secret has the key ca.crt.",
+          host: "its path and permissions.",
+        }),
     );
   }
   if (certificatesIn(text).length > 0) return text;
   throw new BackupError(
     "InvalidConfig",
-    `The CA file ${file} holds no certificate in PEM form. Nothing was done; put one under ca.crt.`,
+    `The CA file ${file} holds no certificate in PEM form. Nothing was done; put one ${byPlace({ pod: "under ca.crt", host: "into it" })}.`,
   );
 }

@@ -3,6 +3,7 @@
 import { messageOf } from "../../../lib/caught.ts";
 import { refusedCode } from "../../../lib/network/connection-failure.ts";
 import { type BackupError, codeOf } from "../../errors.ts";
+import { byPlace } from "../place.ts";
 
 /**
  * How a failure is reported: its code, whether a retry may help, and what the user should check.
@@ -66,9 +67,13 @@ export function networkVerdict(error: unknown, status?: number): Verdict | undef
     );
   }
   if (code === refusedCode || certificateCodes.test(code)) {
+    const place = byPlace({
+      pod: "the Secret of caSecretRef",
+      host: "the file of --s3-ca-file, --gcs-ca-file or --azure-ca-file",
+    });
     return verdict(
       "DestinationUnreachable",
-      "The endpoint's certificate is not trusted: put its CA into the Secret of caSecretRef, and check " +
+      `The endpoint's certificate is not trusted: put its CA into ${place}, and check ` +
         "that the certificate names the endpoint's host.",
     );
   }

@@ -5,6 +5,7 @@ import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { BackupError } from "../../errors.ts";
 import { backOff, throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
+import { byPlace, tokenServiceAdvice } from "../place.ts";
 import { described, mayPass, nameOf } from "./errors.ts";
 
 /** Variables that point the SDK to a service that hands out credentials. */
@@ -13,6 +14,8 @@ const serviceVariables = [
   "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
   "AWS_CONTAINER_CREDENTIALS_FULL_URI",
 ];
+const serviceOf = (env: Variables): string | undefined =>
+  serviceVariables.find((name) => env[name]);
 /** The SDK reports every failure of an agent by the first name; the second is from STS. */
 const passingNames = new Set(["CredentialsProviderError", "IDPCommunicationErrorException"]);
 const awsKeyInEnvFile = /^(["']?)(A[KS]IA[A-Z\d]{16}|[A-Za-z\d+/]{40})\1(\s+#.*)?$/;
@@ -51,7 +54,7 @@ export function cleanCredentials(env: NodeJS.ProcessEnv): void {
       throw new BackupError(
         "InvalidConfig",
         `${name} holds a character that no HTTP header can carry, such as a line break. ` +
-          "Nothing was sent; correct that key in the Secret of credentialsSecretRef.",
+          `Nothing was sent; correct ${byPlace({ pod: "that key in the Secret of credentialsSecretRef", host: "that variable" }, env)}.`,
       );
     }
   }
@@ -74,7 +77,7 @@ export async function waitForCredentials(
   patienceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const service = serviceVariables.find((name) => env[name]);
+  const service = serviceOf(env);
   const mayAskNode = (env["AWS_EC2_METADATA_DISABLED"] || "false") === "false";
   const giveUpAt = performance.now() + patienceMs;
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
@@ -85,7 +88,7 @@ export async function waitForCredentials(
       const isAway = passingNames.has(nameOf(error)) || mayPass(error);
       const isWorthWaiting = isAway && (service !== undefined || mayAskNode);
       if (!isWorthWaiting || performance.now() + pauseMs > giveUpAt) {
-        throw noCredentials(error, service, isAway);
+        throw noCredentials(error, env, isAway);
       }
     }
     await backOff(pauseMs, signal);
@@ -102,15 +105,31 @@ async function within(ms: number, work: Promise<unknown>, signal?: AbortSignal):
   await Promise.race([work, late]).finally(() => done.abort());
 }
 
-function noCredentials(error: unknown, service: string | undefined, isAway: boolean): BackupError {
-  const advice =
-    service === undefined
-      ? "Set credentialsSecretRef to a Secret with the keys AWS_ACCESS_KEY_ID and " +
-        "AWS_SECRET_ACCESS_KEY, or job.serviceAccountName to an account with a cloud identity."
-      : `The pod's identity comes from ${service}: check that the service behind it is up, and that ` +
-        "the Job's ServiceAccount may assume its role.";
+function noCredentials(error: unknown, env: Variables, isAway: boolean): BackupError {
+  const service = serviceOf(env);
+  const who = byPlace({ pod: "The Job got", host: "There are" }, env);
+  const advice = service === undefined ? keysAdvice(env) : serviceAdvice(service, isAway, env);
   return new BackupError(
     service !== undefined && isAway ? "DestinationUnreachable" : "AccessDenied",
-    `The Job got no credentials for the bucket: ${described(error)}. Earlier backups are untouched. ${advice}`,
+    `${who} no credentials for the bucket: ${described(error)}. Earlier backups are untouched. ${advice}`,
   );
+}
+
+function keysAdvice(env: Variables): string {
+  const file = env["AWS_SHARED_CREDENTIALS_FILE"] || "~/.aws/credentials";
+  const profile = env["AWS_PROFILE"];
+  // The SDK prefers a profile to the variables, and does not read names in capitals from the file.
+  const host =
+    `Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY${profile ? " and unset AWS_PROFILE" : ""}, or put ` +
+    `aws_access_key_id and aws_secret_access_key, in lower case, under [${profile || "default"}] in ${file}.`;
+  const pod =
+    "Set credentialsSecretRef to a Secret with the keys AWS_ACCESS_KEY_ID and " +
+    "AWS_SECRET_ACCESS_KEY, or job.serviceAccountName to an account with a cloud identity.";
+  return byPlace({ pod, host }, env);
+}
+
+function serviceAdvice(service: string, isAway: boolean, env: Variables): string {
+  const holder = byPlace({ pod: "the Job's ServiceAccount", host: "this identity" }, env);
+  const role = `The identity comes from ${service}: check that ${holder} may assume its role.`;
+  return isAway ? `${role} ${tokenServiceAdvice(env)}` : role;
 }

@@ -1,6 +1,7 @@
 /** Translates errors of the S3 SDK into BackupErrors with advice. */
 
 import { BackupError } from "../../errors.ts";
+import { byPlace } from "../place.ts";
 import { networkVerdict, unreachable, type Verdict, verdict } from "../remote/verdict.ts";
 
 /** The fields of the SDK's errors that this file uses. */
@@ -218,9 +219,15 @@ function classify(error: unknown): Verdict {
   if (deniedNames.has(name) || status === 401 || status === 403) {
     return verdict(
       "AccessDenied",
-      "Check that the Secret of credentialsSecretRef holds a valid AWS_ACCESS_KEY_ID and " +
-        "AWS_SECRET_ACCESS_KEY, or that the Job's ServiceAccount has a cloud identity, and that " +
-        "it may list, get, put and delete below the prefix.",
+      byPlace({
+        pod:
+          "Check that the Secret of credentialsSecretRef holds a valid AWS_ACCESS_KEY_ID and " +
+          "AWS_SECRET_ACCESS_KEY, or that the Job's ServiceAccount has a cloud identity, and that " +
+          "it may list, get, put and delete below the prefix.",
+        host:
+          "Check that AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile in AWS's credentials " +
+          "file, hold a valid key, and that it may list, get, put and delete below the prefix.",
+      }),
     );
   }
   if (name === "NoSuchUpload") {

@@ -1,6 +1,7 @@
 /** Storage in a bucket of AWS S3 or of a compatible server. */
 
 import { below, type FlagValue, invalidFlags, prefixOf, type StorageKind } from "../kind.ts";
+import { placeOfCredentials } from "../place.ts";
 import type { S3Fields, S3Options } from "./options.ts";
 
 const flags = {
@@ -115,8 +116,7 @@ function checkEndpoint(text: string): void {
   // The URL is shown in logs and statuses.
   if (url.username !== "" || url.password !== "") {
     throw invalidFlags(
-      "--s3-endpoint holds a user name or password; put the credentials into the Secret that " +
-        "credentialsSecretRef names",
+      `--s3-endpoint holds a user name or password; put the credentials into ${placeOfCredentials()}`,
     );
   }
 }
