@@ -3,14 +3,15 @@
  * variables. As in etcd, durations are nanoseconds. No key with a value is dropped in silence: it
  * sets a flag, logs a warning or stops the start. Source: etcd server/embed/config.go configFromFile.
  */
-import { parseAllDocuments, visit } from "yaml";
 import { messageOf } from "../../lib/caught.ts";
 import { fileKeys, refusedKeys, restrictions, singleNameKeys } from "./file-keys.ts";
 import { type FlagInput, type ServerFlag, textOf } from "./flag.ts";
 import { flagTable } from "./flag-table.ts";
 import type { FlagValues } from "./flag-values.ts";
+import { isAccessLooser } from "./looser-access.ts";
 import type { ConfigLogLine } from "./types.ts";
-import { flagInput, isMapping, isNull, isZero, Plain } from "./yaml-values.ts";
+import { type DroppedKey, parseYamlFile, type YamlFile } from "./yaml-file.ts";
+import { flagInput, isMapping, isNull, isZero } from "./yaml-values.ts";
 
 /** Sets the flags in the file's text, and adds warnings to `log`. Returns the first problem, or undefined. */
 export function readConfigFile(
@@ -22,18 +23,19 @@ export function readConfigFile(
   if (control >= 0) {
     return `line ${control + 1} has a control character; save the file as UTF-8 text`;
   }
-  let content: unknown;
+  let file: YamlFile;
   try {
-    content = parseYaml(text);
+    file = parseYamlFile(text, isSection);
   } catch (error) {
     return `error unmarshaling YAML: ${messageOf(error).split("\n")[0]}`;
   }
-  if (isNull(content)) return undefined;
+  const content = isNull(file.content) ? {} : file.content;
   if (!isMapping(content)) {
     return "the configuration file must be a mapping of flags to values";
   }
   try {
-    setAll(entriesOf(content, ""), values, log);
+    const settings = setAll(entriesOf(content, ""), values, log);
+    for (const dropped of file.dropped) reportDropped(dropped, settings, log);
     return undefined;
   } catch (error) {
     return messageOf(error);
@@ -43,29 +45,6 @@ export function readConfigFile(
 /** Characters that YAML 1.1 forbids (section 5.1). UTF-16 without a byte order mark has many. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const controls = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
-
-/**
- * Parses the first document and ignores the rest. The last of duplicate keys wins, as in go-yaml.
- * Unquoted scalars become Plain, because their meaning depends on the flag. Throws Error.
- */
-function parseYaml(text: string): unknown {
-  const [document] = parseAllDocuments(text, {
-    version: "1.1",
-    schema: "failsafe",
-    merge: true,
-    uniqueKeys: false,
-    strict: false,
-  });
-  if (document === undefined || !("contents" in document)) return undefined;
-  const [problem] = document.errors;
-  if (problem !== undefined) throw problem;
-  visit(document, {
-    Scalar: (key, node) => {
-      if (key !== "key" && node.type === "PLAIN") node.value = new Plain(node.source ?? "");
-    },
-  });
-  return document.toJS();
-}
 
 /** Go matches keys by Unicode's case folding, in which the long s is an s. */
 const fold = (key: string): string => key.toLowerCase().replaceAll("\u017f", "s");
@@ -88,34 +67,43 @@ interface FileEntry {
   readonly value: unknown;
 }
 
-/** The keys that have a value, sorted as Go decodes them. Throws Error. */
+const isSection = (key: string): boolean =>
+  [...rows.keys()].some((it) => it.startsWith(`${fold(key)}.`));
+
+/** The keys that have a value, sorted as Go decodes them. */
 function entriesOf(section: object, prefix: string): FileEntry[] {
   const sorted = Object.entries(section).sort(([a], [b]) => (a < b ? -1 : 1));
   return sorted.flatMap(([word, value]) => {
     if (isNull(value)) return [];
     const key = prefix + word;
-    const name = fold(key);
-    const isSection = [...rows.keys()].some((it) => it.startsWith(`${name}.`));
-    if (!isSection) return [{ key, name, value }];
-    if (!isMapping(value)) throw new Error(`${key} must be a mapping`);
-    return entriesOf(value, `${key}.`);
+    return isSection(key) && isMapping(value)
+      ? entriesOf(value, `${key}.`)
+      : [{ key, name: fold(key), value }];
   });
 }
 
+/** The key and the value that have set a flag. */
+interface Setting {
+  readonly key: string;
+  readonly input: FlagInput;
+}
+
+type Settings = ReadonlyMap<ServerFlag, Setting>;
+
+const noEffect = (key: string, reason: string): ConfigLogLine => ({
+  level: "warn",
+  msg: "key of the configuration file has no effect",
+  fields: { key, reason },
+});
+
 /** Throws Error. */
-function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLogLine[]): void {
-  const warn = (key: string, reason: string): void => {
-    log.push({
-      level: "warn",
-      msg: "key of the configuration file has no effect",
-      fields: { key, reason },
-    });
-  };
-  const setBy = new Map<ServerFlag, { key: string; input: FlagInput }>();
+function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLogLine[]): Settings {
+  const setBy = new Map<ServerFlag, Setting>();
   // If a flag is given by its name and by its nested key, etcd reads only the latter. So that comes last.
   const ordered = entries.toSorted((a, b) => Number(rows.has(a.name)) - Number(rows.has(b.name)));
   for (const entry of ordered) {
     const { key, name, value } = entry;
+    if (isSection(key)) throw new Error(`${key} must be a mapping`);
     const replacement = replacements.get(name);
     if (replacement !== undefined && !isZero(value)) {
       throw new Error(
@@ -124,7 +112,7 @@ function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLo
     }
     const spec = rows.get(name) ?? flagTable.get(name);
     if (spec === undefined || spec.type === "obsolete" || notInFiles.has(name)) {
-      warn(key, "Quoin does not read this key.");
+      log.push(noEffect(key, "Quoin does not read this key."));
       continue;
     }
     const input = inputOf(entry, spec);
@@ -140,7 +128,7 @@ function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLo
           `${earlier.key} and ${key} restrict access differently. Remove one of them`,
         );
       }
-      warn(earlier.key, `${key} overrides it.`);
+      log.push(noEffect(earlier.key, `${key} overrides it.`));
     }
     const problem = values.set(spec, input);
     if (problem !== undefined) throw invalid(key, problem);
@@ -153,6 +141,37 @@ function setAll(entries: readonly FileEntry[], values: FlagValues, log: ConfigLo
       });
     }
   }
+  return setBy;
+}
+
+/** Warns of the key, or of each key in it. Throws Error if access is looser without one. */
+function reportDropped(dropped: DroppedKey, settings: Settings, log: ConfigLogLine[]): void {
+  const keptOf = (spec: ServerFlag): string[] => itemsIn(settings.get(spec)?.input, spec);
+  for (const { key, name, value } of entriesOf({ [dropped.key]: dropped.value }, "")) {
+    const spec = rows.get(name) ?? flagTable.get(name);
+    const isLooser =
+      spec === undefined
+        ? replacements.has(name) && !isZero(value)
+        : isAccessLooser(spec, itemsIn(value, spec), keptOf);
+    if (isLooser) {
+      throw new Error(
+        `${key} restricts access, but would be dropped, because ${dropped.cause}. Write each key and section once, in one document`,
+      );
+    }
+    log.push(noEffect(key, `It is dropped, because ${dropped.cause}.`));
+  }
+}
+
+/** The items of a value. It has none if it is absent, false, or of no use to the flag. */
+function itemsIn(value: unknown, { type }: ServerFlag): string[] {
+  let text: string;
+  try {
+    text = textOf(flagInput(value, type) ?? "");
+  } catch {
+    return [];
+  }
+  if (type === "bool") return /^(1|t|true)$/i.test(text) ? ["true"] : [];
+  return text.split(",").flatMap((item) => item.trim() || []);
 }
 
 /** Undefined keeps the default. Throws Error. */

@@ -174,6 +174,68 @@ test("the last of repeated keys and the first of several documents count, in any
   assert.deepEqual([certFile, keyFile], ["/c", "/l"]);
 });
 
+/** Each warning of a key without effect, as "key: reason". */
+function warnings(...lines: string[]): string[] {
+  const parsed = parseServerConfig(["--config-file=f"], {}, undefined, () => lines.join("\n"));
+  assert.equal(parsed.kind, "config", JSON.stringify(parsed.log.at(-1)));
+  return parsed.log
+    .filter(({ msg }) => msg === "key of the configuration file has no effect")
+    .map(({ fields }) => `${fields["key"]}: ${fields["reason"]}`);
+}
+
+test("the keys that a repeat or a second document drops are named with the line", () => {
+  const named = (...lines: string[]): string => warnings(...lines).join("\n");
+  assert.match(named("name: a", "data-dir: d", '"name": b'), /^name: .*line 3 repeats name\.$/);
+  assert.match(named('{"name": "a", "name": "b"}'), /^name: .*line 1 repeats name\.$/);
+  assert.match(
+    named("socket-options:", "  reuse-port: true", "  reuse-port: false"),
+    /^socket-options\.reuse-port: .*line 3 repeats socket-options\.reuse-port\.$/,
+  );
+  assert.match(
+    named("socket-options: {reuse-port: true, other: 1}", "socket-options:"),
+    /^socket-options\.other: .*line 2 .*\nsocket-options\.reuse-port: .*line 2 repeats socket-options\.$/,
+  );
+  assert.match(named("name: a", "---", "data-dir: d"), /^data-dir: .*document.* line 2\.$/);
+  assert.match(named("---", "---", "name: *unknown"), /^name: .*document/);
+  assert.match(named("socket-options: 1", "socket-options: {}"), /^socket-options: .*line 2/);
+  assert.deepEqual(warnings("---", "name:", "name: a", "---", "# the end"), []);
+  assert.deepEqual(warnings("<<: {name: a}", "<<: {data-dir: d}", "name: b"), []);
+});
+
+test("a dropped key stops the start only if access is looser without it", () => {
+  const section = (more: string): string =>
+    `client-transport-security: {cert-file: /c, key-file: /k, ${more}}`;
+  const strict = section("client-cert-auth: true, trusted-ca-file: /ca");
+  const urls = (url: string): string => `listen-peer-urls: ${url}`;
+  for (const [stricter, looser, key] of [
+    [strict, section(""), "client-transport-security.client-cert-auth"],
+    [section("allowed-cn: [a]"), section("allowed-cn: [a, b]"), "allowed-cn"],
+    ["client-cert-auth: yes", "client-cert-auth: false", "client-cert-auth"],
+    ["host-whitelist: a", "host-whitelist: '*'", "host-whitelist"],
+    ["tls-min-version: TLS1.3", "tls-min-version: TLS1.2", "tls-min-version"],
+    [urls("https://127.0.0.1:1"), urls("http://127.0.0.1:1"), "listen-peer-urls"],
+    ["HostWhitelist: {a: 1}", "HostWhitelist:", "HostWhitelist"],
+  ] as const) {
+    const stops = new RegExp(`${key} restricts access, but would be dropped`);
+    assert.match(refusal(`${stricter}\n${looser}`), stops);
+    assert.match(refusal(`${looser}\n---\n${stricter}`), stops);
+    assert.match(refusal(`name: a\n---\n${stricter}`), stops);
+  }
+  assert.match(refusal("trusted-ca-file: /a\ntrusted-ca-file: /b"), /trusted-ca-file restricts/);
+  for (const lines of [
+    [strict, strict],
+    [strict, section("trusted-ca-file: /ca")],
+    [section(""), strict],
+    ["client-cert-auth: True", "client-cert-auth:", strict],
+    [section("allowed-cn: [a, b]"), section("allowed-cn: [a]")],
+    ["host-whitelist: '*'", "host-whitelist: a"],
+    ["tls-min-version: TLS1.2", "tls-min-version: TLS1.3"],
+    [urls("http://127.0.0.1:1"), urls("http://0.0.0.0:1")],
+  ]) {
+    assert.notDeepEqual(warnings(...lines), []);
+  }
+});
+
 test("what is no mapping of flags is refused with the file's name", () => {
   for (const text of ["name", "- name: a", "client-transport-security: /c"]) {
     assert.match(refusal(text), /^f: .* must be a mapping/);
