@@ -19,6 +19,7 @@ import {
   withAccess,
   withSpans,
 } from "../api/index.ts";
+import { withCleanPath } from "../lib/network/clean-path.ts";
 import type { Clock, Logger, Random } from "../ports/index.ts";
 import type { RpcLimits } from "../rpc/index.ts";
 import type { ServerConfig } from "../server/config/index.ts";
@@ -119,7 +120,7 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   return { listeners, rpc, dismiss };
 }
 
-/** An HTTP request passes the checks of origin and host. Then it tries the gateway, v2 and the pages. */
+/** An HTTP request passes the checks of origin, host and path. Then it tries the gateway, v2 and the pages. */
 function buildListeners(
   parts: PortParts,
   gateway: Gateway | undefined,
@@ -153,10 +154,10 @@ function buildListeners(
     tls: parts.tls,
     plainClients,
     // As in etcd, only the client port serves profiles.
-    pages: pages(shown),
+    pages: withCleanPath(pages(shown)),
     onClient: (socket) => clientNames.connected(socket),
-    http: withAccess(access, http),
-    direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, direct) },
+    http: withAccess(access, withCleanPath(http)),
+    direct: v2 && { targets: v2DirectTargets, serve: withAccess(access, withCleanPath(direct)) },
     limits: parts.limits,
     clock,
     logger,

@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { ClusterId } from "../core/types.ts";
 import { hexId, memberId } from "../core/types.ts";
 import { messageOf } from "../lib/caught.ts";
+import { withCleanPath } from "../lib/network/clean-path.ts";
 import { remoteHostPort } from "../lib/network/remote-address.ts";
 import { BodyTooLarge, type Clock, type Logger } from "../ports/index.ts";
 import {
@@ -134,7 +135,10 @@ export class PeerListener {
   }
 
   #createHttp(): Server {
-    const server = createHttp1Server({}, (request, response) => this.#serve(request, response));
+    const server = createHttp1Server(
+      {},
+      withCleanPath((request, response) => this.#serve(request, response)),
+    );
     // A snapshot may take longer than any limit on a whole request.
     server.requestTimeout = 0;
     server.headersTimeout = 60_000;

@@ -7,6 +7,7 @@ import { addNodeMetrics, addReadings, addRpcMetrics, type HttpListener } from ".
 import type { Dialer } from "../client/dialer/index.ts";
 import { methods } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
+import { withCleanPath } from "../lib/network/clean-path.ts";
 import { etcdErrorByText, rpcpb } from "../proto/index.ts";
 import type { RpcServer } from "../rpc/index.ts";
 import { ask, type Upstream } from "./upstream.ts";
@@ -54,7 +55,7 @@ export function proxyPages(sources: ProxyPageSources): HttpListener {
     ["/metrics", memberMetrics],
     ["/proxy/metrics", async (response) => answer(response, 200, await ownMetrics(), metricsType)],
   ]);
-  return (request, response) => {
+  return withCleanPath((request, response) => {
     request.resume();
     const page = pages.get(request.url?.split("?")[0] ?? "");
     if (page === undefined) return answer(response, 404, "404 page not found\n");
@@ -63,7 +64,7 @@ export function proxyPages(sources: ProxyPageSources): HttpListener {
       if (response.headersSent) response.destroy();
       else answer(response, 500, `${messageOf(error)}\n`);
     });
-  };
+  });
 }
 
 function answer(response: Response, status: number, body: string, type = "text/plain"): void {

@@ -1,5 +1,6 @@
 /** The pages of the client port and of --listen-metrics-urls. */
 import { hexId, noMember } from "../../core/types.ts";
+import { closeIfBodyIsLong } from "../../lib/network/unread-body.ts";
 import type { Logger } from "../../ports/index.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { Member } from "../../server/index.ts";
@@ -24,17 +25,11 @@ interface PagesOptions {
   readonly plainClients?: () => readonly string[];
 }
 
-const unreadBodyBytesMax = 16 << 10;
-
-/** No page reads a body. On an HTTP/1 connection that stays open, Node would read all of it into garbage. */
-const hasLongBody = ({ headers }: HttpRequest): boolean =>
-  headers["transfer-encoding"] !== undefined ||
-  Number(headers["content-length"]) > unreadBodyBytesMax;
-
 /** Returns a handler that serves the pages as etcd does. Unknown paths get 404. */
 export function pages(o: PagesOptions): (q: HttpRequest, r: HttpResponse) => void {
   return (request, response) => {
-    if (hasLongBody(request)) response.setHeader("Connection", "close");
+    // No page reads a body.
+    closeIfBodyIsLong(request, response);
     const gone = new AbortController();
     response.once("close", () => gone.abort());
     answer(o, request, gone.signal).then(

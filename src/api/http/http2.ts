@@ -16,7 +16,7 @@ export function answerPages(clock: Clock, listener: HttpListener): (page: PageRe
 
 class Request extends Readable implements HttpRequest {
   readonly method: string;
-  readonly url: string;
+  url: string;
   readonly headers: IncomingHttpHeaders;
   readonly socket: HttpRequest["socket"];
   readonly #page: PageRequest;

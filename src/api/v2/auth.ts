@@ -1,6 +1,6 @@
 /** /v2/auth/enable, /v2/auth/users and /v2/auth/roles. */
 import { isDeepStrictEqual } from "node:util";
-import { cleanPath } from "../../core/v2store/index.ts";
+import { cleanPath } from "../../lib/text/path.ts";
 import type { Passwords } from "../../server/index.ts";
 import {
   type AdminAnswer,

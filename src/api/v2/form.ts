@@ -15,8 +15,6 @@ const percent = 0x25;
 const plus = 0x2b;
 const space = 0x20;
 
-export const hasBadEscape = (text: string): boolean => badEscape.test(text);
-
 /** Decodes percent escapes, which must be well-formed. In a form, a plus sign is a space. */
 export function unescaped(text: string, where: "path" | "form"): string {
   if (!text.includes("%") && !text.includes("+")) return text;

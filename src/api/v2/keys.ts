@@ -3,7 +3,6 @@ import { discarded } from "../../collector/index.ts";
 import { hexId } from "../../core/types.ts";
 import { prefixOf } from "../../core/usage/index.ts";
 import {
-  cleanPath,
   keysRoot,
   type V2Error,
   type V2Event,
@@ -11,6 +10,7 @@ import {
   v2Error,
 } from "../../core/v2store/index.ts";
 import { fromLatin1 } from "../../lib/bytes/bytes.ts";
+import { cleanPath } from "../../lib/text/path.ts";
 import { CallAccount, type Caller } from "../../server/index.ts";
 import { type HttpAnswer, peerOf } from "../http/index.ts";
 import { allowMethods, sendError, setKeyHeaders } from "./answers.ts";

@@ -1,19 +1,17 @@
 /** Finds the route of a request under /v2/. */
 import { ServerResponse } from "node:http";
-import { cleanPath, isBelow } from "../../core/v2store/index.ts";
+import { isBelow } from "../../core/v2store/index.ts";
 import { ClientMemory } from "../gateway/index.ts";
 import { type HttpAnswer, OpenRequests } from "../http/index.ts";
 import { refusalError, sendError, sendText } from "./answers.ts";
 import { keep, readBody } from "./body.ts";
-import { hasBadEscape, unescaped } from "./form.ts";
+import { unescaped } from "./form.ts";
 import type { V2Call, V2Context, V2Route } from "./types.ts";
 
 /** Requests that may wait for the member to become ready. */
 const waitingMax = 10_000;
 /** Pipelined requests that may wait on one connection. A client that sends more is disconnected. */
 const pipelinedMax = 1000;
-/** A request that came through a proxy may name the scheme and host. */
-const origin = /^https?:\/\/[^/?]*/i;
 /** The routes that read the tree, which has v2's users too. */
 const inTree = /^\/v2\/(?:keys|auth)/;
 
@@ -39,22 +37,13 @@ export class V2Router {
     });
   }
 
-  /** Returns false, and does nothing, if the request is not for the v2 API. */
+  /** Returns false, and does nothing, if the request is not for the v2 API. It must have passed `withCleanPath`. */
   serve(request: V2Call["request"], response: HttpAnswer): boolean {
-    const url = (request.url ?? "").replace(origin, "");
-    if (!/^\/+v2\//.test(url)) return false;
+    const url = request.url ?? "";
+    if (!url.startsWith("/v2/")) return false;
     const cut = url.indexOf("?");
-    const rawPath = cut < 0 ? url : url.slice(0, cut);
+    const path = unescaped(cut < 0 ? url : url.slice(0, cut), "path");
     const query = cut < 0 ? "" : url.slice(cut + 1);
-    const canonical = cleanPath(rawPath) + (rawPath.endsWith("/") ? "/" : "") || "/";
-    if (hasBadEscape(rawPath)) sendText(response, 400, "400 Bad Request");
-    else if (canonical !== rawPath)
-      redirect(response, query === "" ? canonical : `${canonical}?${query}`);
-    else return this.#route(request, response, unescaped(rawPath, "path"), query);
-    return true;
-  }
-
-  #route(request: V2Call["request"], response: HttpAnswer, path: string, query: string): boolean {
     const found = this.#routes.find(([prefix]) => path === prefix || isBelow(path, prefix));
     if (found === undefined) return false;
     const [prefix, route] = found;
@@ -111,15 +100,4 @@ export class V2Router {
       response.once("close", () => this.#waiting.delete(serve));
     }
   }
-}
-
-/** Status 307 makes the client repeat its method and body. */
-function redirect(response: HttpAnswer, location: string): void {
-  // HTTP/2 lets bytes through that may not stand in a header.
-  const Location = location.replace(
-    /[^!-~]/g,
-    (c) => `%${c.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
-  response.writeHead(307, { Location, "Content-Length": 0 });
-  response.end();
 }

@@ -27,7 +27,6 @@ export {
 export { explainAbsence, isDirectory, readNode } from "./lookup.ts";
 export {
   authRoot,
-  cleanPath,
   isBelow,
   isHiddenFrom,
   isTooLong,

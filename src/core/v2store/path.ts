@@ -16,19 +16,6 @@ export const keyTooLong = v2Error(
   `a key may have at most ${pathDepthMax} levels and ${pathBytesMax} bytes`,
 );
 
-const unclean = /^[^/]|\/\.{0,2}(?:\/|$)/;
-
-/** Resolves empty, `.` and `..` elements. The top is the empty string, and `..` cannot leave it. */
-export function cleanPath(path: string): string {
-  if (!unclean.test(path)) return path;
-  const names: string[] = [];
-  for (const name of path.split("/")) {
-    if (name === "..") names.pop();
-    else if (name !== "" && name !== ".") names.push(name);
-  }
-  return names.map((name) => `/${name}`).join("");
-}
-
 /** Whether a path, less its root, exceeds a limit. */
 export function isTooLong(path: string): boolean {
   if (path.length <= pathDepthMax) return false;

@@ -7,7 +7,6 @@ import { type Entry, EntryType } from "../../core/raft/index.ts";
 import {
   authRoot,
   childrenOf,
-  cleanPath,
   descendantsOf,
   keysRoot,
   keyTooLong,
@@ -17,6 +16,7 @@ import {
   type WriteAction,
 } from "../../core/v2store/index.ts";
 import { asBuffer, toLatin1 } from "../../lib/bytes/bytes.ts";
+import { cleanPath } from "../../lib/text/path.ts";
 import { applyToMembers } from "../boot/data-dir.ts";
 import { BootError } from "../errors.ts";
 import { decodeLogged } from "../requests.ts";

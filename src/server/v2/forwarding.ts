@@ -5,7 +5,6 @@
 import type { Index, MemberId, Term } from "../../core/types.ts";
 import {
   batchEventsMax,
-  cleanPath,
   isTimeMs,
   type V2Error,
   type V2Write,
@@ -13,6 +12,7 @@ import {
   writeActions,
 } from "../../core/v2store/index.ts";
 import { asBuffer } from "../../lib/bytes/bytes.ts";
+import { cleanPath } from "../../lib/text/path.ts";
 import { requestTimeoutMs } from "../options.ts";
 import { gateRefusal } from "./gate.ts";
 import type { V2Host } from "./host.ts";

@@ -72,7 +72,7 @@ test("etcdctl sees the same namespace as through etcd's proxy", needsEtcd, async
     for (const line of ["get a --rev=999", "put a 1 --lease=1", "member list"]) await run(line);
     await run("del  --from-key --prev-kv");
     await run(`lease revoke ${lease}`);
-    for (const path of ["/health", "/proxy/health", "/version"]) {
+    for (const path of ["/health", "/proxy/health", "//proxy/./health", "/version"]) {
       const response = await fetch(proxy.url + path);
       said.push(`${path}: ${response.status} ${await response.text()}`);
     }
