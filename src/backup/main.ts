@@ -2,6 +2,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import {
   type Command,
+  CommandError,
   type Invocation,
   processOutput,
   runProgram,
@@ -125,10 +126,18 @@ class Session {
   /** Returns the exit code. `listing` is printed in place of the report. */
   finish(report: JobReport, listing?: string, hint?: string): number {
     const text = encodeReport({ ...report, ...warningField([report.warning, ...this.#warnings]) });
-    if (this.#terminal) this.#terminal.result(report, listing, hint);
-    else processOutput.text(listing ?? `${text}\n`);
+    let code = exitCodeOf(report);
+    try {
+      if (this.#terminal) this.#terminal.result(report, listing, hint);
+      else processOutput.text(listing ?? `${text}\n`);
+    } catch (error) {
+      // Only the output is lost. The report stays true, and the operator reads the termination log.
+      if (!(error instanceof CommandError)) throw error;
+      processOutput.error(`Error: ${error.message}\n`);
+      code ||= error.code;
+    }
     writeTermination(text, this.#env, this.logger);
-    return exitCodeOf(report);
+    return code;
   }
 
   /** A second signal ends the process at once, with a report. */

@@ -3,9 +3,8 @@
 /** A launcher sets this variable if it was started with SIGHUP ignored. */
 const variable = "QUOIN_HANGUP_IGNORED";
 
-/** Ignores SIGHUP if the launcher asks for it. Child processes do not inherit the variable. */
+/** Ignores SIGHUP if the launcher asks for it. The variable stays set, so that the archiver's child obeys it too. */
 export function keepHangupIgnored(): void {
   if (process.env[variable] === undefined) return;
-  delete process.env[variable];
   process.on("SIGHUP", () => undefined);
 }

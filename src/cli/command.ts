@@ -37,6 +37,8 @@ export interface Command {
   readonly suggest?: (typed: Pick<Invocation, "args" | "flags" | "env">) => Promise<string[]>;
   /** The arguments may hold any bytes (lib/bytes/byte-text.ts). Other commands accept only UTF-8. */
   readonly takesBytes?: boolean;
+  /** It runs until it is stopped, so its `out` is `streamOutput`. */
+  readonly streams?: boolean;
   /** May resolve to an exit code. */
   readonly run?: (invocation: Invocation) => Promise<void> | Promise<number>;
 }

@@ -12,6 +12,8 @@ export const exitCode = {
   interrupted: 5,
   io: 6,
   badArgs: 128,
+  /** What a shell reports for a process that SIGPIPE has ended. */
+  brokenPipe: 141,
 } as const;
 
 /** Ends the command: `Error: <message>` on stderr and this exit code. */

@@ -25,8 +25,14 @@ export {
   stringFlag,
   UnknownFlag,
 } from "./flags.ts";
-export { heedSignalsAsFirstProcess, interruptible, stopSignal, untilSignal } from "./interrupt.ts";
-export { type Output, processOutput } from "./output.ts";
+export {
+  heedSignalsAsFirstProcess,
+  interruptible,
+  isHangupIgnored,
+  stopSignal,
+  untilSignal,
+} from "./interrupt.ts";
+export { listingOutput, type Output, processOutput, streamOutput } from "./output.ts";
 export { Progress } from "./progress.ts";
 export { optionsCommand, runProgram } from "./run.ts";
 export { typedArguments } from "./typed.ts";

@@ -66,6 +66,10 @@ export function untilSignal(): UntilSignal {
   };
 }
 
+/** Under nohup, SIGHUP has a listener that ignores it (bin/hangup.ts). Ask before `stopSignal` adds its own. */
+export const isHangupIgnored = (): boolean =>
+  process.pid !== 1 && process.listenerCount("SIGHUP") > 0;
+
 /**
  * For a whole program: the first SIGINT, SIGTERM or SIGHUP aborts the result, with an Error that has
  * the signal's name as its message. A second one calls `again`. With `onHangup` false, SIGHUP still
@@ -77,9 +81,7 @@ export function stopSignal({
 } = {}): AbortSignal {
   const stop = new AbortController();
   const names: NodeJS.Signals[] = ["SIGINT", "SIGTERM"];
-  // Under nohup, SIGHUP has a listener that ignores it.
-  const isIgnored = process.pid !== 1 && process.listenerCount("SIGHUP") > 0;
-  if (onHangup && !isIgnored) names.push("SIGHUP");
+  if (onHangup && !isHangupIgnored()) names.push("SIGHUP");
   for (const name of names) {
     process.on(name, () => (stop.signal.aborted ? again(name) : stop.abort(new Error(name))));
   }

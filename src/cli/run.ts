@@ -6,7 +6,7 @@ import { CommandError, exitCode, UsageError } from "./exit.ts";
 import { findCommand } from "./find.ts";
 import { Flags, HelpRequested, type ParsedLine, parseFlags, UnknownFlag } from "./flags.ts";
 import { heedSignalsAsFirstProcess } from "./interrupt.ts";
-import type { Output } from "./output.ts";
+import { type Output, streamOutput } from "./output.ts";
 import { similarTo } from "./similar.ts";
 import { typedArguments, typedEnvironment } from "./typed.ts";
 
@@ -18,6 +18,22 @@ export async function runProgram(
   out: Output,
 ): Promise<number> {
   heedSignalsAsFirstProcess();
+  try {
+    return await runLine(program, decoded, env, out);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (error.printsMessage) out.error(`Error: ${error.message}\n`);
+    return error.code;
+  }
+}
+
+/** Throws CommandError, also if the help cannot be written. */
+async function runLine(
+  program: Program,
+  decoded: readonly string[],
+  env: NodeJS.ProcessEnv,
+  out: Output,
+): Promise<number> {
   const argv = typedArguments(decoded);
   if (argv === undefined) {
     out.error("Error: an argument is not valid UTF-8, and /proc/self/cmdline cannot be read\n");
@@ -57,9 +73,7 @@ export async function runProgram(
       return exitCode.success;
     }
     if (error instanceof UsageError && !program.likeCobra) return refuse(program, path, error, out);
-    if (!(error instanceof CommandError)) throw error;
-    if (error.printsMessage) out.error(`Error: ${error.message}\n`);
-    return error.code;
+    throw error;
   }
 }
 
@@ -113,7 +127,14 @@ async function runCommand(
     command.checkArgs?.(parsed.args);
     return parsed;
   });
-  const invocation = { args, dashAt, flags, inherited, env, out };
+  const invocation = {
+    args,
+    dashAt,
+    flags,
+    inherited,
+    env,
+    out: command.streams ? streamOutput : out,
+  };
   if (step?.offline !== true) await program.prepare?.(invocation);
   return (await command.run?.(invocation)) ?? undefined;
 }

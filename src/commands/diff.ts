@@ -22,6 +22,7 @@ import { diffLines } from "./print/values.ts";
 export const diff: LookBackCommand = {
   use: "diff --prefix=PREFIX --from=A [--to=B]",
   short: "Show the keys that were added, changed and deleted between two states",
+  isListing: true,
   examples: [
     ["Show what has changed since revision 2", "quoin diff --prefix config/ --from 2"],
     [

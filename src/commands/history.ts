@@ -26,6 +26,7 @@ import { valueLines } from "./print/values.ts";
 export const history: LookBackCommand = {
   use: "history KEY | --prefix=PREFIX",
   short: "Show the versions and deletions of keys",
+  isListing: true,
   examples: [
     ["Show every version of a key, with its values", "quoin history config/timeout --values"],
     [

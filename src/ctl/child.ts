@@ -2,6 +2,10 @@
 
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
+import { isHangupIgnored } from "../cli/index.ts";
+
+// An import would also load the lazy parts of node:fs.
+const fs = process.getBuiltinModule("node:fs");
 
 /** How a child process ended. `text` is Go's message, or "" on success. */
 interface ChildEnd {
@@ -28,9 +32,15 @@ export function runChild(
     });
   }
   return new Promise((resolve) => {
-    // The child must not write to Quoin's compile cache.
-    const { NODE_COMPILE_CACHE: _, ...rest } = env;
-    const child = spawn(file, args, { env: rest, stdio: ["ignore", "inherit", "inherit"] });
+    // The child must not write to Quoin's compile cache, and has no use for the launcher's variable.
+    const { NODE_COMPILE_CACHE: _cache, QUOIN_HANGUP_IGNORED: _hangup, ...rest } = env;
+    // Node resets all signals in a child, so under nohup a shell ignores SIGHUP again. A command that
+    // cannot be started gets no shell, which would report it in other words and with another code.
+    const [program, ...words] =
+      isHangupIgnored() && isExecutable(file, env["PATH"])
+        ? (["/bin/sh", "-c", 'trap "" HUP; exec "$@"', "sh", file, ...args] as const)
+        : ([file, ...args] as const);
+    const child = spawn(program, words, { env: rest, stdio: ["ignore", "inherit", "inherit"] });
     child.once("error", (error: NodeJS.ErrnoException) => {
       const missing = file.includes("/")
         ? `fork/exec ${file}: no such file or directory`
@@ -46,6 +56,21 @@ export function runChild(
       else if (code !== null) resolve({ code, text: `exit status ${code}` });
       else resolve({ code: 255, text: `signal: ${signalText(signal)}` });
     });
+  });
+}
+
+/** Looks for the file as execvp(3) does. */
+function isExecutable(file: string, searchPath = "/usr/bin:/bin"): boolean {
+  const paths = file.includes("/")
+    ? [file]
+    : searchPath.split(":").map((folder) => `${folder || "."}/${file}`);
+  return paths.some((path) => {
+    try {
+      fs.accessSync(path, fs.constants.X_OK);
+      return fs.statSync(path).isFile();
+    } catch {
+      return false;
+    }
   });
 }
 

@@ -17,8 +17,8 @@ export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<numb
     clock: createClock(),
     random: createRandom(),
     createLogger: (level) => createLogger({ level }),
-    stdout: (text) => process.stdout.write(text),
-    stderr: (text) => process.stderr.write(text),
+    stdout: processOutput.text,
+    stderr: processOutput.error,
     signal: stopSignal({ again: () => process.exit(1), onHangup: false }),
   });
 }

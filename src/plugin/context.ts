@@ -16,7 +16,10 @@ export interface CommandContext {
   readonly env?: NodeJS.ProcessEnv;
   /** The zone of a time that names none. The default is UTC. */
   readonly zone?: () => LocalZone;
+  /** Throws CommandError if the text cannot be written. */
   readonly stdout: (text: string) => void;
+  /** For what a command prints while it watches or waits. It never throws. The default is `stdout`. */
+  readonly stream?: (text: string) => void;
   readonly stderr: (text: string) => void;
   readonly isTerminal?: boolean;
   readonly errorIsTerminal?: boolean;

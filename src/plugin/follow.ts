@@ -73,6 +73,7 @@ export const isTransient = ({ status }: KubeError): boolean =>
 /** Prints lines with the elapsed time. On a terminal, it also draws a progress bar below them. */
 export class Output implements Disposable {
   readonly #context: CommandContext;
+  readonly #write: (text: string) => void;
   readonly #startedMs: number;
   readonly #printed = new Set<string>();
   #hasBar = false;
@@ -80,6 +81,7 @@ export class Output implements Disposable {
 
   constructor(context: CommandContext) {
     this.#context = context;
+    this.#write = context.stream ?? context.stdout;
     this.#startedMs = context.clock.nowMs();
   }
 
@@ -89,11 +91,11 @@ export class Output implements Disposable {
     this.#printed.add(text);
     this.#clearBar();
     const seconds = (this.#context.clock.nowMs() - this.#startedMs) / 1000;
-    this.#context.stdout(`${`+${durationText(seconds)}`.padEnd(7)} ${text}\n`);
+    this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${text}\n`);
   }
 
   progress(progress: WorkProgress | undefined): void {
-    const { isTerminal, stdout, clock } = this.#context;
+    const { isTerminal, clock } = this.#context;
     this.#clearBar();
     const share = progress && progressShare(progress);
     // Without a share there is only the step's name, which is not worth a line.
@@ -102,7 +104,7 @@ export class Output implements Disposable {
     if (isTerminal) {
       const filled = "#".repeat(Math.floor(barWidth * share));
       // The terminal cuts the line instead of wrapping it, so that it can be drawn again.
-      stdout(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
+      this.#write(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
       this.#hasBar = true;
       return;
     }
@@ -114,7 +116,7 @@ export class Output implements Disposable {
   }
 
   #clearBar(): void {
-    if (this.#hasBar) this.#context.stdout(clearLine);
+    if (this.#hasBar) this.#write(clearLine);
     this.#hasBar = false;
   }
 

@@ -50,8 +50,9 @@ export async function logs(line: CommandLine, context: CommandContext): Promise<
   await readCluster(line.cluster, context);
   const findPods = () => (flags.operator ? operatorPods(context) : clusterPods(line, context));
   const quotedCluster = JSON.stringify(`${context.namespace}/${line.cluster}`);
+  const write = (flags.follow && context.stream) || context.stdout;
   const print = ({ pod, text }: LogLine): void => {
-    if (!flags.operator || text.includes(quotedCluster)) context.stdout(`[${pod}] ${text}\n`);
+    if (!flags.operator || text.includes(quotedCluster)) write(`[${pod}] ${text}\n`);
   };
   const pods = await findPods();
   if (flags.follow) return followLogs(pods, findPods, query, print, context);

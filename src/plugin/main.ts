@@ -4,42 +4,35 @@ import { once } from "node:events";
 import { realpathSync } from "node:fs";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-import { stopSignal } from "../cli/index.ts";
+import { isatty } from "node:tty";
+import { listingOutput, stopSignal, streamOutput } from "../cli/index.ts";
 import { createClock, localZone } from "../io/index.ts";
 import { runPlugin } from "./index.ts";
 
 /** Resolves to the exit code. A second signal ends the process at once. */
 export async function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const closed = new AbortController();
-  // A reader such as `head` may close the pipe early.
-  process.stdout.on("error", () => closed.abort(new Error("stdout is closed")));
-  const signal = AbortSignal.any([stopSignal({ again: () => process.exit(130) }), closed.signal]);
-  for (const stream of [process.stdout, process.stderr]) makeBlocking(stream);
+  const signal = stopSignal({ again: () => process.exit(130) });
   return runPlugin(argv, {
     clock: createClock(),
     env,
     zone: () => localZone(env),
-    stdout: (text) => process.stdout.write(text),
-    stderr: (text) => process.stderr.write(text),
+    stdout: listingOutput.text,
+    stream: streamOutput.text,
+    stderr: listingOutput.error,
     signal,
-    isTerminal: process.stdout.isTTY === true,
-    errorIsTerminal: process.stderr.isTTY === true,
+    isTerminal: isatty(1),
+    errorIsTerminal: isatty(2),
     etcdctl: (args, etcdctlEnv) => etcdctl(args, etcdctlEnv, signal),
     confirm: (question) => confirm(question, signal),
   });
 }
 
 async function confirm(question: string, signal: AbortSignal): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
-  process.stderr.write(`${question} [y/N] `);
+  if (!isatty(0) || !isatty(2)) return false;
+  listingOutput.error(`${question} [y/N] `);
   using lines = createInterface({ input: process.stdin, signal });
   for await (const answer of lines) return /^y(es)?$/i.test(answer.trim());
   return false;
-}
-
-/** Makes writes to a pipe block. Otherwise Node queues without a bound what the pipe does not accept at once, and drops it at the exit. */
-function makeBlocking(stream: object): void {
-  (stream as { _handle?: { setBlocking?(isOn: boolean): void } })._handle?.setBlocking?.(true);
 }
 
 async function etcdctl(

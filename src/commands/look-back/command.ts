@@ -40,6 +40,8 @@ export interface LookBackCommand {
   readonly takesAllKeys?: boolean;
   /** Its argument is a file, and only --prefix selects keys. */
   readonly takesFile?: boolean;
+  /** It only lists, so it ends when its reader has gone. */
+  readonly isListing?: boolean;
   /** Resolves to the exit code. */
   run(run: CommandRun): Promise<number>;
 }

@@ -10,6 +10,7 @@ const pauseSeconds = 10;
 export const clusterHealth: V2Command = {
   name: "cluster-health",
   short: "Asks every member whether it is healthy",
+  streams: true,
   flags: [flag("bool", "forever f", `repeat every ${pauseSeconds} s until interrupted`)],
   run: async (invocation) => {
     const { flags, out } = invocation;

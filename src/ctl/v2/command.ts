@@ -22,6 +22,8 @@ export interface V2Command {
   readonly args?: string;
   readonly flags?: readonly FlagSpec[];
   readonly commands?: readonly V2Command[];
+  /** It may run until it is stopped, so its `out` is `streamOutput`. */
+  readonly streams?: boolean;
   readonly run?: (invocation: V2Invocation) => Promise<void>;
 }
 

@@ -7,6 +7,7 @@ import {
   HelpRequested,
   heedSignalsAsFirstProcess,
   processOutput as out,
+  streamOutput,
   typedArguments,
 } from "../../cli/index.ts";
 import { V2ClientError } from "../../client/v2/index.ts";
@@ -87,7 +88,9 @@ async function dispatch(
     throw error;
   }
   if (globals.bool("version")) return out.text(`etcdctl version: ${etcdVersion}\nAPI version: 2\n`);
-  if (command.run !== undefined) return command.run({ args, flags, globals, env, out });
+  if (command.run !== undefined) {
+    return command.run({ args, flags, globals, env, out: command.streams ? streamOutput : out });
+  }
 
   const asksForHelp = args[0] === "help" || args[0] === "h";
   const [name, ...rest] = asksForHelp ? args.slice(1) : args;

@@ -29,6 +29,7 @@ export const watch: V2Command = {
   name: "watch",
   short: "Waits for a key to change, and shows the change",
   args: "<key>",
+  streams: true,
   flags: [flag("bool", "forever f", "go on until interrupted"), ...watchFlags],
   run: withKeys(async (it, keys) => {
     for await (const event of events(it, keys)) {
@@ -44,6 +45,7 @@ export const execWatch: V2Command = {
   name: "exec-watch",
   short: "Runs a command for each change, with ETCD_WATCH_{ACTION,KEY,VALUE,MODIFIED_INDEX} set",
   args: "<key> -- <command> [args...]",
+  streams: true,
   flags: watchFlags,
   run: withKeys(async (it, keys) => {
     const [, file, ...args] = it.args;

@@ -14,7 +14,7 @@ export type Poll = () => Promise<(nowMs: number) => string>;
  * if more than the ages has changed. An API server that fails after the first poll is tried again.
  */
 export async function watch(poll: Poll, isJson: boolean, context: CommandContext): Promise<number> {
-  const { clock, signal, stdout, stderr, isTerminal } = context;
+  const { clock, signal, stream = context.stdout, stderr, isTerminal } = context;
   const startedMs = clock.wallMs();
   let last: string | undefined;
   while (!signal.aborted) {
@@ -27,9 +27,9 @@ export async function watch(poll: Poll, isJson: boolean, context: CommandContext
     const nowMs = clock.wallMs();
     // Formatted for a fixed time, so that growing ages do not count as a change.
     const content = format(startedMs);
-    if (isTerminal && !isJson) stdout(`${clearScreen}${timeText(nowMs)}\n\n${format(nowMs)}`);
+    if (isTerminal && !isJson) stream(`${clearScreen}${timeText(nowMs)}\n\n${format(nowMs)}`);
     else if (content !== last)
-      stdout(isJson ? content : `--- ${timeText(nowMs)}\n${format(nowMs)}`);
+      stream(isJson ? content : `--- ${timeText(nowMs)}\n${format(nowMs)}`);
     last = content;
     await pause(clock, pollIntervalMs, signal);
   }

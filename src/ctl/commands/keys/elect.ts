@@ -17,6 +17,7 @@ import { aborted } from "./lock.ts";
 export const elect: Command = {
   use: "elect <election-name> [proposal]",
   takesBytes: true,
+  streams: true,
   flags: [
     {
       name: "listen",

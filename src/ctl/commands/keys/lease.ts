@@ -87,6 +87,7 @@ const list: Subcommand = {
 const keepAlive: Subcommand = {
   use: "keep-alive [options] <leaseID>",
   short: "Keeps leases alive (renew)",
+  streams: true,
   flags: [{ name: "once", type: "bool", default: "false", usage: "renew once and exit" }],
   run: async (invocation) => {
     const { args, flags, out } = invocation;

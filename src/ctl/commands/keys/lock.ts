@@ -16,6 +16,7 @@ import { printerOf } from "../../print/index.ts";
 export const lock: Command = {
   use: "lock <lockname> [exec-command arg1 arg2 ...]",
   takesBytes: true,
+  streams: true,
   flags: [
     {
       name: "ttl",

@@ -19,6 +19,7 @@ const printEveryMs = 30_000;
 
 export const makeMirror: Command = {
   use: "make-mirror [options] <destination>",
+  streams: true,
   takesBytes: true,
   flags: [
     stringFlag("prefix", "only keys with this prefix"),

@@ -55,6 +55,7 @@ export const watch: Command = {
   use: "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
   flags: watchFlags,
   takesBytes: true,
+  streams: true,
   run: async (invocation) => {
     const { args, dashAt, flags, env } = invocation;
     if ((env["ETCDCTL_WATCH_KEY"] ?? "") === "" && (env["ETCDCTL_WATCH_RANGE_END"] ?? "") !== "") {
