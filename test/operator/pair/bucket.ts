@@ -170,6 +170,11 @@ export class Surroundings {
     return bucket;
   }
 
+  /** A restore that began under a mistyped prefix still reads that bucket. */
+  endOutages(): void {
+    for (const bucket of this.#buckets.values()) bucket.isDown = false;
+  }
+
   /** Eight characters. Neither side has had the first six, which name an incident. */
   uniqueName(): string {
     return `${100_000 + ++this.#names}00`;

@@ -1,7 +1,7 @@
 /** The rules about epochs. They hold in spite of consents, unless they say otherwise. */
 
 import assert from "node:assert/strict";
-import { claimId } from "../../../src/operator/cluster/objects/index.ts";
+import { claimId, forcedClaimId } from "../../../src/operator/cluster/objects/index.ts";
 import { consentFor } from "../../../src/operator/types/index.ts";
 import { otherThan } from "./bucket.ts";
 import type { PairSite } from "./pair-site.ts";
@@ -28,7 +28,10 @@ export class EpochRules {
     this.#serving.add(members);
     const confirmed = site.confirmed.get(site.token);
     site.confirmed.delete(site.token);
-    this.isBlind ||= confirmed === undefined;
+    // New members that start by consent choose their revision without the storage, even if an
+    // earlier claim of theirs was granted.
+    const isForced = status?.turn?.claim === forcedClaimId(claimId(site.cluster, site.token));
+    this.isBlind ||= confirmed === undefined || isForced;
     if (spec.pair === undefined || this.#mayStartBlind(site)) return;
     const newest = (await (confirmed?.bucket ?? site.bucket).epochs()).all.at(-1);
     const isFresh =

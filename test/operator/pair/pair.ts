@@ -174,6 +174,10 @@ export class Pair {
     }
   }
 
+  endOutages(): void {
+    this.#around.endOutages();
+  }
+
   pass(seconds: number): void {
     this.log.push(`${seconds} s PASS`);
     this.#around.nowMs += seconds * 1000;

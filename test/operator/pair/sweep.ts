@@ -308,7 +308,7 @@ class Scenario {
   async #endFaults(): Promise<void> {
     const { pair } = this;
     pair.log.push("THE FAULTS END");
-    pair.bucket.isDown = false;
+    pair.endOutages();
     for (const side of sides) {
       this.#sync(side);
       const site = pair.site(side);
