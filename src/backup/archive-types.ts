@@ -126,7 +126,10 @@ export interface NewestEpoch {
   readonly handover?: string;
   /** The last revision of this side's present cluster that the other side is known to have. */
   readonly sharedRevision?: number;
-  /** The other side has stored log of this epoch within the last half minute. */
+  /**
+   * The other side has stored log of this epoch within the last half minute. If this side has the
+   * epoch: the other side has stored new writes within the last minute.
+   */
   readonly storing?: boolean;
 }
 

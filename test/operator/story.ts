@@ -29,6 +29,7 @@ export function reconcile(world: World): { plan: Plan; refused?: string } {
     defaultTls: world.defaultTls,
     now: world.now,
     ...world.sightings?.record(observed, world.now),
+    ...world.claimTimes.record(observed, world.now),
     randomNames: {
       token: world.next("token"),
       member: `${observed.cluster.metadata.name}-${world.next("m")}`,

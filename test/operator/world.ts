@@ -5,6 +5,7 @@
 
 import type { BackupErrorCode, JobReport } from "../../src/backup/index.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
+import { ClaimTimes } from "../../src/operator/cluster/claim-times.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import {
   annotationClass,
@@ -254,6 +255,7 @@ export class World {
   unpublished = false;
   /** Absent: every reconcile is the first of a new operator process. */
   sightings: LastAnswers | undefined;
+  claimTimes = new ClaimTimes();
   #counter = 0;
   #resourceVersion = 1;
 

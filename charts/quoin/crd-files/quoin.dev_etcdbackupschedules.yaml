@@ -1123,7 +1123,7 @@ spec:
                         claimed: {type: boolean, description: "It has an intact claim. Otherwise only the outcome of a takeover or a promotion shows it."}
                         handover: {type: string, description: "The handover by which the other side has taken over."}
                         sharedRevision: {type: integer, format: int64, description: "The last revision of this cluster that the other side is known to have."}
-                        storing: {type: boolean, description: "The other side has stored log of this epoch within the last half minute."}
+                        storing: {type: boolean, description: "The other side has stored log of this epoch within the last half minute. If this side has the epoch, the other side has stored new writes within the last minute."}
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

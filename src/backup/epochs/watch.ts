@@ -19,11 +19,22 @@ import { describeNewest, placeOf, readEpochs } from "./read.ts";
 const pollMs = 15_000;
 /** What a poll has found counts for this long. */
 const freshMs = 30_000;
+/** How often the side with the newest epoch looks for writes of the other one. */
+const writesCheckMs = 60_000;
 
 /** The end of the other side's newest history. */
 interface LogTail {
   readonly history: string | undefined;
   readonly segment: Segment | undefined;
+}
+
+/** A look at the other side's log, by the side that has `epoch`. */
+interface WritesCheck {
+  readonly epoch: number;
+  /** By the monotonic clock. */
+  readonly at: number;
+  readonly revision: number;
+  readonly hasNewWrites: boolean;
 }
 
 export class EpochWatch {
@@ -32,8 +43,9 @@ export class EpochWatch {
   readonly #monotonicMs: () => number;
   #newest: NewestEpoch | undefined;
   #coldProblem: string | undefined;
-  /** Known only while the other side has the newest epoch. */
   #tail: LogTail | undefined;
+  /** Undefined unless this side has the newest epoch. */
+  #writesCheck: WritesCheck | undefined;
   /**
    * When the last poll ended, and when the other side's log was last seen to grow. Both are by the
    * monotonic clock.
@@ -57,7 +69,8 @@ export class EpochWatch {
   get newest(): NewestEpoch | undefined {
     const now = this.#monotonicMs();
     if (this.#newest === undefined || now - this.#polledAt > freshMs) return undefined;
-    return { ...this.#newest, ...(now - this.#grewAt <= freshMs && { storing: true }) };
+    const isStoring = this.#writesCheck?.hasNewWrites ?? now - this.#grewAt <= freshMs;
+    return { ...this.#newest, ...(isStoring && { storing: true }) };
   }
 
   /** Set while a cold record would stop this side's next claim, as of the last poll. */
@@ -92,6 +105,7 @@ export class EpochWatch {
     const newest = await describeNewest(this.#pair, epochs, this.#clusterId);
     const before = this.#tail;
     const tail = newest.side === otherSide ? await this.#readTail() : undefined;
+    const writesCheck = newest.side === side ? await this.#checkWrites(newest.number) : undefined;
     const now = this.#monotonicMs();
     // Growth counts only between two close polls of one epoch. After a longer pause, the new
     // segments may be of a side that has stopped since.
@@ -103,10 +117,26 @@ export class EpochWatch {
     if (!isContinuous) this.#grewAt = Number.NEGATIVE_INFINITY;
     else if (isOfEpoch && segment !== before?.segment) this.#grewAt = now;
     this.#newest = newest;
-    this.#tail = tail;
+    this.#writesCheck = writesCheck;
     this.#polledAt = now;
     const lastOfOther = epochs.all.findLast((epoch) => epoch.side === otherSide);
     this.#hasOvertaken = newest.side === side && lastOfOther?.claim?.token !== undefined;
+  }
+
+  /**
+   * Only a higher revision counts, because a closed cluster stores log too. After a pause, the new
+   * writes may be of a side that has closed since.
+   */
+  async #checkWrites(epoch: number): Promise<WritesCheck> {
+    const last = this.#writesCheck?.epoch === epoch ? this.#writesCheck : undefined;
+    const at = this.#monotonicMs();
+    if (last !== undefined && at - last.at < writesCheckMs) return last;
+    // An unreadable log of the other side must not keep this side from reporting its own epoch.
+    const tail = await this.#readTail().catch(() => undefined);
+    const revision = tail?.segment?.revision ?? 0;
+    const isComparable =
+      last !== undefined && last.revision > 0 && at - last.at <= 2 * writesCheckMs;
+    return { epoch, at, revision, hasNewWrites: isComparable && revision > last.revision };
   }
 
   async #readTail(): Promise<LogTail> {
@@ -117,6 +147,7 @@ export class EpochWatch {
       .at(-1)?.id;
     const known = this.#tail?.history === history ? this.#tail?.segment : undefined;
     const added = history === undefined ? [] : await pollSegments(place, history, known);
-    return { history, segment: added.at(-1) ?? known };
+    this.#tail = { history, segment: added.at(-1) ?? known };
+    return this.#tail;
   }
 }

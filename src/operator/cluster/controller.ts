@@ -37,6 +37,7 @@ import {
   sharesMembersWithEtcd,
 } from "../types/index.ts";
 import { act, withLatch } from "./act/act.ts";
+import { ClaimTimes } from "./claim-times.ts";
 import { droppedFields, isStoredAs, neededLatches, outdatedMessage } from "./definition.ts";
 import { isFinalBackupCurrent, reconcileFinalBackup } from "./final-backup.ts";
 import { LastAnswers } from "./last-answers.ts";
@@ -82,6 +83,7 @@ const isPolled = ({ endpoints, observed }: Observation): boolean =>
 interface Memory {
   readonly uid: string | undefined;
   readonly lastAnswers: LastAnswers;
+  readonly claimTimes: ClaimTimes;
   readonly hashes: HashComparison;
   readonly goneNodes: GoneNodes;
   /** When indexes and sizes were last written. */
@@ -295,6 +297,7 @@ export class ClusterController implements KindController<EtcdCluster> {
     const memory = {
       uid,
       lastAnswers: new LastAnswers(),
+      claimTimes: new ClaimTimes(),
       hashes: new HashComparison(),
       goneNodes: new GoneNodes(),
     };
@@ -340,9 +343,13 @@ export class ClusterController implements KindController<EtcdCluster> {
     const { defaultImage, defaultTls } = this.#options;
     const platform = await this.#options.platform.latchesFor(observed.cluster, signal);
     const now = timeText(this.#options.clock.wallMs());
-    const lastAnswers = this.#memory(observed.cluster).lastAnswers.record(observed, now);
+    const { lastAnswers, claimTimes } = this.#memory(observed.cluster);
+    const remembered = {
+      ...lastAnswers.record(observed, now),
+      ...claimTimes.record(observed, now),
+    };
     const randomNames = this.#randomNames(observed.cluster);
-    return { defaultImage, defaultTls, platform, now, randomNames, ...lastAnswers };
+    return { defaultImage, defaultTls, platform, now, randomNames, ...remembered };
   }
 
   /**

@@ -121,6 +121,7 @@ export const reasons = {
     VolumesFound: { on: stop, runbook: "volumes-found" },
 
     AuthBlocked: { on: problem, runbook: "auth-blocked" },
+    BothServe: { on: problem, runbook: "both-serve", severity: "Critical" },
     CertificateExpires: { on: problem, runbook: "certificate-expires", severity: "Warning" },
     ConsentUnmatched: { on: problem, runbook: "consent-unmatched", severity: "Warning" },
     EarlierDataFound: { on: problem, runbook: "earlier-data-found", severity: "Critical" },
@@ -142,6 +143,7 @@ export const reasons = {
     QuotasNotApplied: { on: problem, runbook: "quotas-not-applied" },
     RecoveryStuck: { on: problem, runbook: "recovery-stuck" },
     RestoreFailed: { on: problem, runbook: "restore-failed" },
+    SearchStuck: { on: problem, runbook: "search-stuck", severity: "Warning" },
     SeedJobStuck: { on: problem, runbook: "seed-job-stuck" },
     ServiceRefused: { on: problem, runbook: "service-refused" },
     SharedIdentity: { on: problem, runbook: "shared-identity", severity: "Warning" },

@@ -13,9 +13,11 @@ export type RepairName =
   /** Find a backup of which no schedule knows. */
   | "FindBackup";
 
+type FieldValue = string | boolean | readonly string[];
+
 type Step =
   /** By the path of the field in this EtcdCluster. null removes it. */
-  | { readonly kind: "Edit"; readonly set: Readonly<Record<string, string | boolean | null>> }
+  | { readonly kind: "Edit"; readonly set: Readonly<Record<string, FieldValue | null>> }
   /** The arguments of `kubectl quoin`. */
   | { readonly kind: "Command"; readonly args: readonly string[] }
   | { readonly kind: "Repair"; readonly repair: RepairName; readonly text: string };
@@ -56,8 +58,10 @@ function stepText(step: Step): string {
   if (step.kind === "Command") return `run kubectl quoin ${step.args.map(shellWord).join(" ")}`;
   const fields = Object.entries(step.set);
   // YAML would read some IDs as numbers.
-  const shown = (value: string | boolean): string =>
-    /^[0-9a-f]+$/.test(`${value}`) ? `"${value}"` : `${value}`;
+  const shown = (value: FieldValue): string => {
+    if (typeof value === "object") return `[${value.map(shown).join(", ")}]`;
+    return /^[0-9a-f]+$/.test(`${value}`) ? `"${value}"` : `${value}`;
+  };
   const set = fields.flatMap(([path, value]) =>
     value === null ? [] : `${path} to ${shown(value)}`,
   );

@@ -7,9 +7,11 @@
 import {
   conditionOf,
   type EtcdCluster,
+  epochOf,
   isClosed,
   isPrimary,
   lastReopening,
+  lifeOf,
   otherSideOf,
   runbookOf,
   sideOf,
@@ -58,7 +60,23 @@ export function describePair(cluster: EtcdCluster): string {
   return [
     `PAIR with ${otherSideOf(cluster)}\n`,
     row("Primary", `${pair.primary}, as this side's spec says`),
+    row("Epoch", epochText(cluster)),
   ].join("");
+}
+
+/** A standby has no epoch, and needs none. */
+function epochText(cluster: EtcdCluster): string | undefined {
+  const epoch = epochOf(cluster);
+  switch (epoch.kind) {
+    case "Claimed":
+      return `${epoch.number}, the last that this side has claimed`;
+    case "Forced":
+      return `none yet: this side serves by consent since ${epoch.forcedAt}`;
+    case "Unread":
+      return "claimed by a reopening, but its number is not known yet";
+    case "None":
+      return lifeOf(cluster).kind === "Formed" ? "none" : undefined;
+  }
 }
 
 export function describeHandover(cluster: EtcdCluster, nowMs: number): string {

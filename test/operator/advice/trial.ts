@@ -7,7 +7,7 @@ import { harm } from "../losses.ts";
 import { type Side, sides } from "../pair/bucket.ts";
 import { loseQuorum, recover, restoreInPlace } from "../pair/disasters.ts";
 import { manifest, Pair } from "../pair/pair.ts";
-import type { PairSite } from "../pair/pair-site.ts";
+import { type PairSite, podObstacles } from "../pair/pair-site.ts";
 import type { Pick } from "../platform/events.ts";
 import { type Offer, User } from "./user.ts";
 
@@ -84,6 +84,9 @@ export const faults: Readonly<Record<string, (site: PairSite, trial: Trial) => v
   },
   "new pods are refused": (site) => {
     site.podsMax = 0;
+  },
+  "the pods of Jobs are refused": (site) => {
+    site.podObstacle = podObstacles.refused;
   },
   "the storage fails": ({ bucket }) => {
     bucket.isDown = true;

@@ -73,7 +73,10 @@ export class User {
       return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
     }
     if (remedy.repair === "RunPod") return site.podsMax === 0;
-    return remedy.repair !== "FixJob" || site.bucket.isDown;
+    if (remedy.repair !== "FixJob" || site.bucket.isDown) return true;
+    // The user removes only an obstacle that the status names.
+    const { podObstacle, cluster } = site;
+    return podObstacle !== undefined && JSON.stringify(cluster.status).includes(podObstacle);
   }
 
   #siteOf([, namespace, , name]: readonly string[]): PairSite {
@@ -87,7 +90,8 @@ export class User {
     if (remedy.kind === "Edit") this.#apply(site, edited(site, remedy.set));
     else if (remedy.kind === "Command") await this.#run(remedy.args);
     else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
-    else if (remedy.repair === "FixJob") site.bucket.isDown = false;
+    else if (remedy.repair === "FixJob" && site.bucket.isDown) site.bucket.isDown = false;
+    else if (remedy.repair === "FixJob") site.podObstacle = undefined;
     else {
       assert.equal(remedy.repair, "DeleteStatefulSet");
       const name = remedy.text.split(" ").at(-1) ?? "";

@@ -11,7 +11,7 @@ import {
   type StoredByCluster,
   type StoredSide,
 } from "../../../src/backup/graph/index.ts";
-import type { JobReport } from "../../../src/backup/index.ts";
+import { BackupError, type JobReport } from "../../../src/backup/index.ts";
 import type { PairQuestion } from "../../../src/backup/options.ts";
 import { recordChoice, verdictOf } from "../../../src/backup/switchover/verdict.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
@@ -40,6 +40,8 @@ export interface Archived extends StoredByCluster, Data {
 
 export class Bucket extends MemoryDestination {
   isDown = false;
+  /** The credentials may read `_pairs/`, but not write there. */
+  refusesClaims = false;
   /** By cluster ID, the oldest first. */
   readonly histories = new Map<string, Archived>();
   /** The volume that has answered, by source and handover. */
@@ -71,6 +73,8 @@ export class Bucket extends MemoryDestination {
   }
 
   override async writeSmall(key: string, bytes: Uint8Array): Promise<void> {
+    if (this.refusesClaims && key.startsWith("_pairs/"))
+      throw new BackupError("DestinationFailed", "AccessDenied");
     if (key.includes("/turn-")) await this.beforeClaim();
     await super.writeSmall(key, bytes);
   }

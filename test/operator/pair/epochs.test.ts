@@ -3,35 +3,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
-import { consentFor } from "../../../src/operator/types/index.ts";
+import { problemSuffix } from "../../../src/operator/restore/plan/types.ts";
+import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
+import { describePair } from "../../../src/plugin/status/handover.ts";
 import { harm } from "../losses.ts";
-import { type Side, sides } from "./bucket.ts";
+import { sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
-import { manifest, Pair } from "./pair.ts";
+import { manifest, type Pair } from "./pair.ts";
+import { promote, serving, severityOf, started } from "./steps.ts";
 
 const [a, b] = sides;
-
-async function started(replicas = 1, knowsEpochs = true): Promise<Pair> {
-  const pair = new Pair();
-  for (const side of sides) {
-    pair.apply(side, { replicas, ...manifest(a) });
-    pair.site(side).knowsEpochs = knowsEpochs;
-  }
-  await pair.assertServedBy(a);
-  pair.hasConsent = true;
-  return pair;
-}
-
-/** Only the standby gets the edit, as from the plugin. */
-async function promote(pair: Pair, action: "promote" | "force" = "force"): Promise<void> {
-  pair.apply(b, manifest(b, { consent: consentFor(action, pair.site(b).cluster) }));
-  await pair.settle();
-}
-
-const serving = (pair: Pair): Side[] => sides.filter((side) => pair.sites.get(side)?.serves);
-
-const severityOf = (pair: Pair, side: Side, reason: string): string | undefined =>
-  pair.site(side).cluster.status?.problems?.find((it) => it.reason === reason)?.severity;
 
 async function withoutQuorum(pair: Pair): Promise<void> {
   loseQuorum(pair.site(a));
@@ -262,8 +243,56 @@ test("a forced promotion without the storage claims later, and the earlier epoch
     pair.site(b).isCutOff = false;
     await pair.settle();
     assert.deepEqual(serving(pair), primary === b ? [b] : sides);
-    assert.equal(severityOf(pair, primary === b ? a : b, "TurnLost"), "Critical");
+    assert.equal(severityOf(pair, a, "TurnLost"), "Critical");
   }
+});
+
+test("after an old manifest in an outage, both sides advise keeping the promoted one, and primary does that", async () => {
+  for (const earlier of [[], [b, a]]) {
+    const pair = await started();
+    for (const primary of earlier) {
+      pair.sync(primary);
+      await pair.assertServedBy(primary);
+    }
+    pair.hasConsent = pair.bucket.isDown = true;
+    await promote(pair);
+    pair.sync(a);
+    await pair.wait(60);
+    assert.equal(severityOf(pair, b, "TurnNotClaimed"), "Warning");
+    assert.match(describePair(pair.site(b).cluster), /Epoch +none yet/);
+    pair.bucket.isDown = false;
+    await pair.wait(60);
+    await pair.wait(60);
+    assert.deepEqual(serving(pair), sides);
+    assert.deepEqual(
+      [severityOf(pair, a, "TurnLost"), severityOf(pair, b, "BothServe")],
+      ["Critical", "Critical"],
+    );
+    assert.equal(severityOf(pair, b, "SuccessorFound"), undefined);
+    assert.match(describePair(pair.site(b).cluster), new RegExp(`Epoch +${earlier.length + 2},`));
+    for (const side of sides)
+      assert.deepEqual(pair.plans.get(side)?.remedies?.[0], editRemedy({ "spec.pair.primary": b }));
+    pair.sync(b);
+    await pair.wait(60);
+    await pair.wait(60);
+    assert.deepEqual([serving(pair), pair.site(b).cluster.status?.problems], [[b], undefined]);
+  }
+});
+
+test("a restore that a promotion has overtaken shows the choices in its EtcdRestore", async () => {
+  const pair = await started();
+  const site = pair.site(a);
+  harm(site, "leader", "volume-gone");
+  await pair.wait(30);
+  await promote(pair, "promote");
+  restoreInPlace(site);
+  await pair.wait(30);
+  const shown = problemSuffix(site.cluster, site.cluster.status?.transition);
+  assert.equal(site.cluster.status?.transition?.phase, "Validating");
+  assert.ok(shown.includes(pair.advised(a, "follow") ?? assert.fail(pair.report)), shown);
+  pair.consent(b, pair.advised(a, "follow"));
+  await pair.wait(90);
+  await pair.assertServedBy(b);
 });
 
 test("without the storage, members restart, are replaced and are updated", async () => {

@@ -40,6 +40,11 @@ const bump = 1_000_000_000;
 const logger = createLogger({ write: () => {} });
 const credentialsSecretRef = { name: "s3-keys" };
 const storageJobs = ["lookUpJob", "claimJob"] as const;
+/** Why the pods of claims, lookups and handovers do not start. */
+export const podObstacles = {
+  refused: "failed quota: must specify limits.memory",
+  unscheduled: "Unschedulable: no node matches the pod's selector",
+};
 export const slowParts = [...storageJobs, "job", "seedJob", "archiver"] as const;
 
 export class PairSite extends Site {
@@ -57,6 +62,9 @@ export class PairSite extends Site {
   knowsEpochs = true;
   /** These stand still. */
   readonly slow = new Set<(typeof slowParts)[number]>();
+  podObstacle: string | undefined;
+  /** Each pod of a claim or a lookup gets its node only after this time. */
+  nodeWaitMs = 0;
   lookUpJob: ObservedStandaloneJob | undefined;
   claimJob: ObservedStandaloneJob | undefined;
   /** Whether IfSourceStopped promotes. */
@@ -65,8 +73,10 @@ export class PairSite extends Site {
   readonly confirmed = new Map<string, { readonly atMs: number; readonly bucket: Bucket }>();
   /** By the Job's field, or its member. */
   readonly #options = new Map<string, JobOptions>();
-  /** By the Job's UID: when it was created or has ended. */
+  /** By the Job's UID: when it was created, plus the time that its pod has had a node. */
   readonly #activeMs = new Map<string, number>();
+  /** By the Job's UID: how long its pod has waited for its node, once it has one. */
+  readonly #waitedMs = new Map<string, number>();
   /** By token. */
   readonly #data = new Map<string, Data>();
   /** By the volume's UID. */
@@ -167,8 +177,6 @@ export class PairSite extends Site {
       seen.standby && this.promote === "IfSourceStopped" && !this.isSourceStopped;
     const isAdopting =
       seen.live && (this.cluster.status?.seed ?? this.cluster.status?.clusterID) === undefined;
-    const aged = (job: ObservedStandaloneJob | undefined) =>
-      job && { ...job, idleMs: this.nowMs - (this.#activeMs.get(job.uid) ?? 0) };
     const closed =
       this.records.get(this.cluster.status?.transition?.token ?? "")?.phase === "Closed";
     const members = seen.next?.members.map((m) =>
@@ -180,6 +188,7 @@ export class PairSite extends Site {
       ...(members && { next: { ...seen.next, members } }),
       handover: {
         ...seen.handover,
+        ...(this.job && { job: this.#withObstacle(this.job) }),
         ...(isAdopting && { record: this.record }),
         schedules: this.hasSchedule ? [this.schedule] : [],
       },
@@ -195,9 +204,28 @@ export class PairSite extends Site {
         }),
       // Only the advice on a lost quorum needs them. They would also start the search for earlier data.
       schedules: this.hasSchedule && !seen.live ? [this.schedule] : [],
-      lookUpJob: aged(this.lookUpJob),
-      claimJob: aged(this.claimJob),
+      lookUpJob: this.lookUpJob && this.#observeJob(this.lookUpJob),
+      claimJob: this.claimJob && this.#observeJob(this.claimJob),
     };
+  }
+
+  #observeJob(job: ObservedStandaloneJob): ObservedStandaloneJob {
+    const idleMs = this.nowMs - (this.#activeMs.get(job.uid) ?? 0);
+    if (this.#waitedMs.has(job.uid)) return { ...job, idleMs };
+    return { ...this.#withObstacle(job), idleMs, nodeWaitMs: idleMs };
+  }
+
+  #withObstacle(job: ObservedStandaloneJob): ObservedStandaloneJob {
+    const stuck = this.#waitedMs.has(job.uid) ? undefined : this.podObstacle;
+    return { ...job, ...(stuck && { stuck }) };
+  }
+
+  /** Gives the Job's pod its node if it can. A pod keeps the node that it has. */
+  #hasNode({ uid }: ObservedStandaloneJob, waitMs: number): boolean {
+    const waitedMs = this.nowMs - (this.#activeMs.get(uid) ?? this.nowMs);
+    if (!this.#waitedMs.has(uid) && this.podObstacle === undefined && waitedMs >= waitMs)
+      this.#waitedMs.set(uid, waitedMs);
+    return this.#waitedMs.has(uid);
   }
 
   override act(step: Step, version?: string): void {
@@ -316,7 +344,8 @@ export class PairSite extends Site {
       !this.slow.has("seedJob") &&
       this.volumes.has(member) &&
       (await this.#runSeedJob(member, job.command));
-    const isRunning = this.job?.state === "running" && !this.slow.has("job");
+    const isRunning =
+      this.job?.state === "running" && this.#hasNode(this.job, 0) && !this.slow.has("job");
     this.#commandReport = isRunning ? await this.#runHandoverJob() : undefined;
     if (job && !result) this.jobs.delete(member);
     this.tick();
@@ -385,7 +414,8 @@ export class PairSite extends Site {
   async #runStorageJob(field: (typeof storageJobs)[number]): Promise<void> {
     const job = this[field];
     const options = this.#options.get(field);
-    if (job?.state === "running" && options && !this.slow.has(field)) {
+    const isRunning = job?.state === "running" && this.#hasNode(job, this.nodeWaitMs);
+    if (isRunning && options && !this.slow.has(field)) {
       const report = {
         ...(await this.#askStorage(options).catch(asReport)),
         features: this.#features,
@@ -395,7 +425,8 @@ export class PairSite extends Site {
         report,
         state: report.outcome === "Succeeded" ? "complete" : "running",
       };
-      this.#activeMs.set(job.uid, this.nowMs);
+      const waitedMs = field === "claimJob" ? (this.#waitedMs.get(job.uid) ?? 0) : 0;
+      this.#activeMs.set(job.uid, this.nowMs - waitedMs);
     }
     if (job?.deleting) this[field] = undefined;
   }

@@ -212,9 +212,25 @@ export class Pair {
     return says(primary, "Serving") && says(otherThan(primary), "Standby");
   }
 
+  /** If both sides go on taking writes, both are Critical, and they advise keeping the same side. */
+  async assertSplitBrainShows(): Promise<void> {
+    const doBothServe = (): boolean => sides.every((it) => this.site(it).serves);
+    for (let left = 2; left > 0 && doBothServe(); left--) await this.wait(60);
+    if (!doBothServe()) return;
+    const kept = sides.flatMap((side) => {
+      const { problems = [] } = this.site(side).cluster.status ?? {};
+      const critical = problems.find(({ severity }) => severity === "Critical");
+      assert.ok(critical, `both sides serve, and ${side} is not Critical\n${this.report}`);
+      return /To keep (\S+), move the clients/.exec(critical.message)?.[1] ?? [];
+    });
+    assert.ok(new Set(kept).size <= 1, `the sides give opposite advice\n${this.report}`);
+  }
+
   /** Settles. Then the primary serves, the other side follows it, and neither has a problem. */
   async assertServedBy(primary: Side): Promise<void> {
     await this.settle();
+    // The winner of a split brain needs a minute to see that the other side's writes have ended.
+    if (this.site(primary).schedule.status?.archive?.turn?.storing) await this.wait(130);
     const source = this.site(primary);
     const standby = this.site(otherThan(primary));
     assert.ok(this.isServedBy(primary), `${primary} does not serve alone\n${this.report}`);

@@ -22,6 +22,7 @@ test("a pair starts a second writer only by consent, repeats no revision, and en
     "Restore Switching",
     "Recovery Validating",
     "TurnLost",
+    "BothServe",
     "TurnNotClaimed",
   ];
   assert.deepEqual(

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { consentFor, type EtcdClusterSpec } from "../../../src/operator/types/index.ts";
+import { consentFor, type EtcdClusterSpec, editRemedy } from "../../../src/operator/types/index.ts";
 import { standbySpec } from "../switchover/site.ts";
 import { otherThan, type Side, sides } from "./bucket.ts";
 import { manifest, Pair } from "./pair.ts";
@@ -68,6 +68,31 @@ test("the source serves until both sides have the edit, in either order", async 
     pair.sync(b);
     await pair.assertServedBy(b);
   }
+});
+
+test("a new pair whose primary is its second side says how to order them", async () => {
+  const pair = new Pair();
+  for (const side of sides) pair.apply(side, manifest(a, { sides: [b, a] }));
+  await pair.settle();
+  for (const side of sides) {
+    assert.deepEqual(pair.plans.get(side)?.remedies?.[0], editRemedy({ "spec.pair.sides": sides }));
+    assert.match(pair.site(side).says("Degraded"), /spec.pair.sides to \[ns\/a, ns\/b\]/);
+  }
+  pair.sync(a);
+  await pair.assertServedBy(a);
+});
+
+test("a hibernated source says that it has to wake for a switchover", async () => {
+  const pair = await started();
+  pair.apply(a, { hibernation: { enabled: true } });
+  await pair.settle();
+  assert.match(pair.site(a).says("Ready"), /^True Hibernated/);
+  pair.sync(b);
+  await pair.settle();
+  assert.match(pair.site(a).says("Ready"), /^False HandoverBlocked.*hibernation.enabled to false/);
+  assert.match(pair.site(b).says("Ready"), /is not hibernated/);
+  pair.apply(a, { hibernation: { enabled: false } });
+  await pair.assertServedBy(b);
 });
 
 test("a standby that is applied again over its volume is not told to adopt it", async () => {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../rigs/random.ts";
+import { ClaimTimes } from "../../../src/operator/cluster/claim-times.ts";
 import {
   consentFor,
   isClosed,
@@ -12,7 +13,7 @@ import type { Pick } from "../platform/events.ts";
 import { otherThan, type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, Pair } from "./pair.ts";
-import { type PairSite, slowParts } from "./pair-site.ts";
+import { type PairSite, podObstacles, slowParts } from "./pair-site.ts";
 
 type Events = Readonly<Record<string, (site: PairSite) => unknown>>;
 
@@ -133,6 +134,28 @@ class Scenario {
     },
     "new members find no node, or find one": (site) => {
       site.podsMax = site.podsMax === 0 ? Number.POSITIVE_INFINITY : 0;
+    },
+    "the pods of Jobs do not start, or start again": (site) => {
+      site.podObstacle = site.podObstacle ? undefined : this.#pick(Object.values(podObstacles));
+    },
+    "each pod of a Job waits minutes for its node": (site) => {
+      site.nodeWaitMs = 120_000;
+    },
+    "the operator restarts": (site) => {
+      site.claimTimes = new ClaimTimes();
+    },
+    "Git applies its old manifest after a forced promotion in an outage": async () => {
+      const { pair } = this;
+      const primary = this.#primary;
+      const more = this.#more;
+      pair.bucket.isDown = true;
+      this.#promote("force");
+      await this.#move(this.#pick([2, 6, 12]));
+      this.#primary = primary;
+      this.#more = more;
+      for (const side of pair.sites.keys()) this.#sync(side);
+      await this.#move(this.#pick([0, 1, 2]));
+      pair.bucket.isDown = false;
     },
     "minutes pass": () => this.pair.pass(150),
   };
@@ -260,10 +283,17 @@ class Scenario {
       await this.#play(events, this.#pick([source, ...sides]));
     }
     await this.#endFaults();
+    // A queue for nodes stays, and only makes each step slower.
+    const hasQueue = sides.some((it) => pair.site(it).nodeWaitMs > 0);
     for (let left = 12; left > 0 && !pair.isServedBy(this.#primary); left--) {
-      await pair.wait(130);
+      for (let waits = hasQueue ? 4 : 1; waits > 0; waits--) await pair.wait(130);
+      if (!hasQueue) await pair.assertSplitBrainShows();
+      for (const { cluster } of pair.sites.values())
+        for (const { reason } of cluster.status?.problems ?? []) this.met.add(reason);
       this.#followStatus();
     }
+    assert.ok(pair.isServedBy(this.#primary), `the advice leads nowhere\n${pair.report}`);
+    for (const side of sides) pair.site(side).nodeWaitMs = 0;
     this.#isTakerLost = false;
     await pair.assertServedBy(this.#primary);
   }
@@ -313,7 +343,11 @@ class Scenario {
       this.#sync(side);
       const site = pair.site(side);
       Object.assign(site, { hasSchedule: true, isKilled: () => false, isCutOff: false });
-      Object.assign(site, { prefix: "p", podsMax: Number.POSITIVE_INFINITY });
+      Object.assign(site, {
+        prefix: "p",
+        podsMax: Number.POSITIVE_INFINITY,
+        podObstacle: undefined,
+      });
       site.slow.clear();
     }
     await pair.settle();

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { JobReport } from "../../../src/backup/index.ts";
-import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
+import { annotationTemplate, lookUpMsMax } from "../../../src/operator/cluster/objects/index.ts";
 import type { ObservedStandaloneJob } from "../../../src/operator/cluster/observe/index.ts";
 import {
   annotationAcceptEmptyStart,
@@ -30,17 +30,27 @@ const bootstrapAt = (prefix: string) =>
 
 /** Ends the world's Jobs of one kind at once, with the result's `report`. */
 function answering(world: World, field: "earlierJob" | "lookUpJob", report: JobReport) {
-  const jobs = { report, count: 0 };
+  const jobs = { report, count: 0, stuck: undefined as string | undefined };
   const observe = world.observe.bind(world);
   const act = world.act.bind(world);
   const prefix = field === "earlierJob" ? "earlier-" : "look-up-";
   let job: ObservedStandaloneJob | undefined;
-  world.observe = () => ({ ...observe(), [field]: job });
+  /** A Job without a pod ends at its deadline, and nothing then shows the cause. */
+  const withoutPod = ({ report: _, ...rest }: ObservedStandaloneJob, stuck: string) =>
+    world.nowMs - createdMs < lookUpMsMax
+      ? { ...rest, state: "running", stuck }
+      : { ...rest, state: "failed" };
+  let createdMs = 0;
+  world.observe = () => ({
+    ...observe(),
+    [field]: job && jobs.stuck ? withoutPod(job, jobs.stuck) : job,
+  });
   world.act = (step, version) => {
     if (step.kind === "create" && step.object.metadata.name.startsWith(prefix)) {
       const { name, annotations } = step.object.metadata;
       const digest = annotations?.[annotationTemplate] ?? "";
       const made = { name, uid: prefix + ++jobs.count, controlled: true, deleting: false, digest };
+      createdMs = world.nowMs;
       job = { ...made, state: "complete", idleMs: 0, report: jobs.report };
     } else if (step.kind === "delete" && step.uid === job?.uid) job = undefined;
     else act(step, version);
@@ -108,6 +118,19 @@ test("earlier data is Critical until it is restored", () => {
       [expected, "Completed"],
     );
   }
+});
+
+test("a search whose pod is refused says why, also between its attempts", () => {
+  const { world, jobs } = corrected();
+  jobs.stuck = "exceeded quota";
+  for (const minutes of [0, 6, 5, 6]) {
+    assert.equal(settled(world, minutes), "none True");
+    const { reason, message = "" } = conditionOf(world.cluster, "Degraded") ?? {};
+    assert.deepEqual([reason, message.endsWith("exceeded quota")], ["SearchStuck", true]);
+  }
+  jobs.stuck = undefined;
+  assert.deepEqual([settled(world), jobs.count], ["Critical False", 2]);
+  assert.equal(world.cluster.status?.problems?.length, 1);
 });
 
 test("the plan carries the restore as a remedy, but offers none that a pause would hold", () => {

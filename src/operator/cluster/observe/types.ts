@@ -209,6 +209,8 @@ export interface ObservedStandaloneJob extends ObservedJob {
   readonly name: string;
   /** Time since its last run ended, or since it was created. */
   readonly idleMs: number;
+  /** For a claim, while none of its pods has a node: how long it has waited for one, at least. */
+  readonly nodeWaitMs?: number;
 }
 
 /** A Job that runs `quoin util inspect`, with its report or its error. */

@@ -3,6 +3,7 @@ import {
   conditionOf,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  hasReason,
   type KubeObject,
   type Transition,
 } from "../../types/index.ts";
@@ -52,6 +53,9 @@ export function problemSuffix(cluster: EtcdCluster, transition?: Transition): st
   if (cluster.spec.paused === true) {
     return "; waiting: spec.paused of the cluster is true, and nothing is changed until it is removed";
   }
+  // Degraded may show the lost quorum instead. But the restore waits for the user's choice of a side.
+  const lost = cluster.status?.problems?.find((it) => hasReason(it, "TurnLost"));
+  if (lost !== undefined) return `; now: ${lost.message}`;
   const degraded = conditionOf(cluster, "Degraded");
   if (degraded?.status !== "True") return "";
   // The incident's message would advise the restore that is running.

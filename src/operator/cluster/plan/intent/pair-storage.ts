@@ -15,6 +15,7 @@ import {
   type StandbySpec,
   sideOf,
 } from "../../../types/index.ts";
+import type { StorageReader } from "../../objects/index.ts";
 import type { Observed } from "../../observe/types.ts";
 
 /** The schedule whose storage the pair uses, or a message that says what to fix. */
@@ -60,6 +61,16 @@ export function pairRestore(
     ...(given?.revisionBump && { revisionBump: given.revisionBump }),
     ...(standby && { standby }),
   };
+}
+
+/**
+ * The settings of a claim or a lookup. Unlike a Job that loads the data, those fit into the
+ * resources of the schedule's Jobs, which a ResourceQuota may demand.
+ */
+export function pairReader(cluster: EtcdCluster, schedule: EtcdBackupSchedule): StorageReader {
+  const { source, encryption } = pairRestore(cluster, schedule);
+  const job = cluster.spec.bootstrap?.restore?.job ?? schedule.spec.job;
+  return { storage: source.location, ...(encryption && { encryption }), ...(job && { job }) };
 }
 
 /** Why a standby does not take over although spec.pair.primary names it. */

@@ -15,6 +15,7 @@ import {
   advise,
   consentRemedy,
   type EtcdBackupSchedule,
+  editRemedy,
   epochScope,
   failureOf,
   hasOwnData,
@@ -30,7 +31,7 @@ import {
 import { bootstrapRequest, buildLookUpJob, flagsOf } from "../../objects/index.ts";
 import { type Facts, stepPlan, stopPlan } from "../facts/facts.ts";
 import { withWarning } from "../facts/phases.ts";
-import { pairRestore, takeOverRefusal } from "../intent/pair-storage.ts";
+import { pairReader, pairRestore, takeOverRefusal } from "../intent/pair-storage.ts";
 import type { PairIntent } from "../intent/types.ts";
 import { type LookUp, lookUp, type NoBackup } from "../seed/look-up.ts";
 import {
@@ -59,10 +60,9 @@ function askStorage(
   schedule: EtcdBackupSchedule,
 ): { job: Job; result: LookUp } {
   const { cluster } = facts;
-  const { source, ...reader } = pairRestore(cluster, schedule);
   const names = flagsOf({ cluster: pair.side, otherSide: pair.otherSide });
   const command = ["newest", ...names, ...choiceFlags(facts, pair)];
-  const search = { ...reader, storage: source.location, command };
+  const search = { ...pairReader(cluster, schedule), command };
   const job = buildLookUpJob(cluster, cluster, search, facts.context.defaultImage);
   const result = lookUp(search, job, facts.observed.lookUpJob);
   if (result.kind !== "failed") return { job, result };
@@ -148,6 +148,14 @@ function withStart(plan: Plan, pair: PairStatus): Plan {
   return { ...plan, step: { kind: "latch", set: { ...set, startedEmpty: undefined } } };
 }
 
+/** Neither side of a new pair starts if the primary is the second of `sides`. */
+function orderAdvice({ cluster }: Facts): Advice | undefined {
+  const { sides: [first = "", second = ""] = [], primary } = cluster.spec.pair ?? {};
+  if (primary !== second) return undefined;
+  const swap = editRemedy({ "spec.pair.sides": [second, first] });
+  return advise`. If the pair is new, ${swap} on both sides`;
+}
+
 function withAdvice(facts: Facts, { kind, message }: NoBackup): Advice {
   const failure = failureOf(facts.observed.lookUpJob);
   const other = otherSideOf(facts.cluster);
@@ -155,7 +163,7 @@ function withAdvice(facts: Facts, { kind, message }: NoBackup): Advice {
   if (kind === "running")
     return advise`${message}. If ${other} serves, it waits for that side's base`;
   if (hasReason(failure, "OtherSideSilent"))
-    return advise`${message}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
+    return advise`${message}${orderAdvice(facts)}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
   if (hasReason(failure, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
     return advise`${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
   if (hasReason(failure, "ArtifactMissing"))

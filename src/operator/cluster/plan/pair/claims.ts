@@ -12,11 +12,14 @@
 
 import { type NewestEpoch, neededRelease } from "../../../../backup/index.ts";
 import {
+  type Advice,
+  advise,
   type ClusterEpoch,
   claimedEpoch,
   claimReport,
   type EtcdBackupSchedule,
   epochScope,
+  failureOf,
   filledSeed,
   hasOwnData,
   hasReopenedSince,
@@ -24,6 +27,7 @@ import {
   isClosed,
   type Job,
   lostEpoch,
+  repairRemedy,
   type Transition,
 } from "../../../types/index.ts";
 import {
@@ -37,7 +41,7 @@ import {
 import type { ObservedMember, ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, hasQuorum, msSince, stepPlan } from "../facts/facts.ts";
 import { isBeforeSwitch, isInProgress } from "../facts/phases.ts";
-import { pairRestore } from "../intent/pair-storage.ts";
+import { pairReader } from "../intent/pair-storage.ts";
 import type { PairIntent } from "../intent/types.ts";
 import { currentJob, hasEnded, type JobRules, type JobState, syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
@@ -48,6 +52,8 @@ const reportLagMsMax = 300_000;
  * A failed Job of `lateClaim` is replaced after this time, if the archiver can read the storage.
  */
 const retryMs = 60_000;
+/** A Job that has no result after this time is reported. */
+const resultMsMax = 60_000;
 
 /** A set of members that no client may reach before its claim. */
 export interface NewMembers extends ClaimParams {
@@ -146,7 +152,7 @@ export function mayOvertake(facts: Facts, competing: NewestEpoch | undefined): b
  * The claim of members that serve already, such as after an upgrade or a forced start. It needs a
  * quorum: a side that cannot serve must not take the epoch from one that can.
  */
-function lateClaim(facts: Facts): ClaimParams | undefined {
+export function lateClaim(facts: Facts): ClaimParams | undefined {
   const schedule = epochSchedule(facts);
   const { intent: pair, cluster, life, epoch: own } = facts;
   if (pair.kind !== "Pair" || schedule === undefined || life.kind !== "Formed") return undefined;
@@ -155,14 +161,9 @@ function lateClaim(facts: Facts): ClaimParams | undefined {
   const id = claimId(cluster, token);
   const params = { id, token, revision: facts.leader?.probe?.revision, bump: 0, after: undefined };
   if (own.kind === "Unread") return { ...params, id: own.claim };
-  // If the spec has named the other side since the consent, that side's epoch may be the later one.
-  // So the consent is not passed on.
-  if (own.kind === "Forced")
-    return {
-      ...params,
-      id: own.claim,
-      forcedAt: pair.specPrefersOtherSide ? undefined : own.forcedAt,
-    };
+  // `primary` plays no part, because Git may have applied an older manifest since the consent. The
+  // side gets the epoch that it would have got at once, had the storage answered.
+  if (own.kind === "Forced") return { ...params, id: own.claim, forcedAt: own.forcedAt };
   // The archiver's report shows that the image, the definitions and the storage allow a claim.
   const newest = schedule.status?.archive?.turn;
   if (newest === undefined) return undefined;
@@ -190,8 +191,8 @@ function lateClaim(facts: Facts): ClaimParams | undefined {
 function wantedJob(facts: Facts, params: ClaimParams | undefined): Job | undefined {
   const schedule = epochSchedule(facts);
   if (params === undefined || schedule === undefined) return undefined;
-  const { source, job } = pairRestore(facts.cluster, schedule);
-  const reader = { storage: source.location, ...(job && { job }) };
+  // A claim is not encrypted, so its pod gets no private key.
+  const { encryption: _, ...reader } = pairReader(facts.cluster, schedule);
   return buildClaimJob(facts.cluster, params, reader, facts.context);
 }
 
@@ -202,6 +203,19 @@ export function jobOfClaim(
 ): ObservedStandaloneJob | undefined {
   const job = facts.observed.claimJob;
   return job && currentJob(wantedJob(facts, params), job);
+}
+
+/** What to do about a claim's Job that cannot start, or gets no answer from the storage. */
+export function claimObstacle(job: ObservedStandaloneJob | undefined): Advice | undefined {
+  if (job === undefined || hasSucceeded(job)) return undefined;
+  const { name, stuck, idleMs } = job;
+  const failure = failureOf(job);
+  if (failure !== undefined) {
+    const text = `fix the storage, and delete Job ${name} to try again at once: ${failure.message.replace(/\.$/, "")}`;
+    return advise`${repairRemedy("FixJob", text)}`;
+  }
+  if (stuck === undefined && idleMs <= resultMsMax) return undefined;
+  return advise`${repairRemedy("FixJob", `get Job ${name} to run: ${stuck ?? "it has no result"}`)}`;
 }
 
 /** The epoch that was claimed first, and keeps the new members from serving. */

@@ -20,6 +20,7 @@
 
 import { type ClaimedEpoch, neededRelease } from "../../../../backup/index.ts";
 import {
+  type Advice,
   advise,
   type ClusterEpoch,
   claimedEpoch,
@@ -27,16 +28,17 @@ import {
   consentRemedy,
   failureOf,
   filledSeed,
-  hasSucceeded,
   repairRemedy,
 } from "../../../types/index.ts";
 import { claimJobName, forcedClaimId } from "../../objects/index.ts";
+import type { ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, msSince, stepPlan, waitPlan } from "../facts/facts.ts";
 import { msInPhase } from "../facts/phases.ts";
 import { stopAll } from "../members/hibernation.ts";
 import type { Plan } from "../types.ts";
 import {
   blockingEpoch,
+  claimObstacle,
   confirmedEpoch,
   jobOfClaim,
   type NewMembers,
@@ -94,7 +96,8 @@ function admission(facts: Facts, members: NewMembers): Admission | undefined {
     epoch: confirmedEpoch(facts, id, number),
     revision,
   });
-  if (job && report?.kind === "Granted" && job.idleMs < freshMs) return admissionOf(report.claimed);
+  if (job && report?.kind === "Granted" && claimAgeMs(facts, job) < freshMs)
+    return admissionOf(report.claimed);
   if (areClosed(facts, members)) return {};
   if (report?.kind === "Refused") return undefined;
   if (seeded?.claimed && isFresh(facts, members, seeded.claimed))
@@ -111,6 +114,13 @@ function admission(facts: Facts, members: NewMembers): Admission | undefined {
     (claimedEpoch(report) ?? seeded?.claimed)?.revision ?? unclaimedRevision(members);
   return { epoch: { claim: forcedClaimId(id), forcedAt: facts.context.now }, revision };
 }
+
+/**
+ * Never less than the true age. `idleMs` has the pod's whole wait for a node, and only the part
+ * that the operator has seen is taken off.
+ */
+const claimAgeMs = ({ context }: Facts, job: ObservedStandaloneJob): number =>
+  job.idleMs - (context.claimNodeWaitMs ?? 0);
 
 /**
  * Whether the standby's own claim is recent, by both its clock and the operator's. A wrong clock
@@ -163,18 +173,10 @@ export function finishRaise(facts: Facts): Plan | undefined {
 }
 
 /** Why the claim gets no answer. */
-function obstacle(facts: Facts, members: NewMembers): string | undefined {
+function obstacle(facts: Facts, members: NewMembers): Advice | undefined {
   const { schedule } = members.pair;
-  if (typeof schedule === "string") return schedule;
-  const job = jobOfClaim(facts, members);
-  if (job === undefined || hasSucceeded(job)) return undefined;
-  const { name, stuck, idleMs } = job;
-  const failure = failureOf(job);
-  if (failure)
-    return `fix the storage, and delete Job ${name} to try again at once: ${failure.message.replace(/\.$/, "")}`;
-  return stuck || idleMs > freshMs
-    ? `get Job ${name} to run: ${stuck ?? "it has no result"}`
-    : undefined;
+  if (typeof schedule === "string") return advise`${repairRemedy("FixJob", schedule)}`;
+  return claimObstacle(jobOfClaim(facts, members));
 }
 
 function awaitClaim(facts: Facts, members: NewMembers): Plan {
@@ -186,7 +188,7 @@ function awaitClaim(facts: Facts, members: NewMembers): Plan {
   const cause = obstacle(facts, members);
   if (cause === undefined) return work;
   const consent = consentRemedy("force", facts.cluster, `force-${members.id}`);
-  const advice = advise`${repairRemedy("FixJob", cause)}. The new members serve once they have claimed the pair's epoch. To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`;
+  const advice = advise`${cause}. The new members serve once they have claimed the pair's epoch. To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`;
   return { ...work, problem: { reason: "TurnNotClaimed", ...advice } };
 }
 

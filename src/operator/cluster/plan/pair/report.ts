@@ -13,10 +13,12 @@ import {
   advise,
   type ClusterHandover,
   consentRemedy,
+  editRemedy,
   failureOf,
   hasReason,
   isClosed,
   isHandingOver,
+  isHibernated,
   type Problem,
   repairRemedy,
 } from "../../../types/index.ts";
@@ -86,6 +88,17 @@ function specProblem(facts: Facts): Advice | string | undefined {
   return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
 }
 
+/** A handover needs running members, and the standby cannot see why it does not begin. */
+function hibernationProblem(facts: Facts): Advice | undefined {
+  const { cluster, intent, status } = facts;
+  if (!isHibernated(cluster) || !cluster.spec.hibernation?.enabled || isClosed(cluster))
+    return undefined;
+  const isPrepared = status.handover?.phase === "Preparing" && !isWithdrawn(facts);
+  if (!isPrepared && newHandover(facts) === undefined) return undefined;
+  const wake = editRemedy({ "spec.hibernation.enabled": false });
+  return advise`${wake}: a hibernated cluster cannot hand over to ${intent.handover?.standby}`;
+}
+
 /** Neither side serves, and the Job has waited for longer than a takeover should need. */
 function outage(facts: Facts): Advice | undefined {
   const logged = presentJob(facts) && facts.observed.handover?.logged;
@@ -95,7 +108,12 @@ function outage(facts: Facts): Advice | undefined {
 
 /** What keeps spec.handover or standby.replaces from being carried out. */
 export function handoverProblem(facts: Facts): Problem | undefined {
-  const found = demotionRefusal(facts) ?? specProblem(facts) ?? jobProblem(facts) ?? outage(facts);
+  const found =
+    demotionRefusal(facts) ??
+    specProblem(facts) ??
+    hibernationProblem(facts) ??
+    jobProblem(facts) ??
+    outage(facts);
   return found === undefined ? undefined : { reason: "HandoverBlocked", ...advise`${found}` };
 }
 

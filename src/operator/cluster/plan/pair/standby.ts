@@ -204,7 +204,7 @@ function waitIn(facts: Facts, { state, revision }: ClusterStandby, job: string):
         : "waits for capacity";
     const how =
       facts.intent.kind === "Pair"
-        ? advise`once that side names ${sideOf(facts.cluster)} as the primary. If that side is lost, ${consentRemedy("promote", facts.cluster)}`
+        ? advise`once that side names ${sideOf(facts.cluster)} as the primary, has a quorum and is not hibernated. If that side is lost, ${consentRemedy("promote", facts.cluster)}`
         : `by handover ${id}`;
     const advice = advise`the standby ${isReady ? "is ready" : work} to take over from ${sourceName(facts)} ${how}`;
     return { reason: isReady ? state : "Standby", ...advice, busy: false, requeueMs: 2_000 };

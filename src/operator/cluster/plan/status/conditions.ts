@@ -148,7 +148,7 @@ function summary(
  * that replays its source's log, or its own standby has taken over. Such a cluster is Ready.
  */
 function isIdleAsSpecified(facts: Facts, plan: Plan, problem: Problem | undefined): boolean {
-  if (plan.reason === "Hibernated") return problem?.reason !== "VolumeMissing";
+  if (plan.reason === "Hibernated") return !hasReason(problem, "VolumeMissing", "HandoverBlocked");
   if (plan.busy || problem !== undefined) return false;
   if (plan.reason === "Closed") return isHandedOver(facts.cluster);
   return hasReason(plan, "Standby", "AwaitingHandover");
