@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { Prometheus } from "../rigs/prometheus.ts";
 import { NotYet } from "../rigs/until.ts";
 import { Client } from "../src/client/index.ts";
 import { finalBackupName } from "../src/operator/cluster/objects/index.ts";
@@ -22,7 +23,7 @@ import {
   useNamespace,
   Writers,
 } from "./rig/index.ts";
-import { Prometheus, scrapeJob } from "./rig/prometheus.ts";
+import { scrapeJob } from "./rig/scrape-job.ts";
 
 // Registered first, so that it runs before the namespace is deleted.
 after(cleanUp);

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { Page } from "../rigs/manual-page.ts";
+import { Prometheus } from "../rigs/prometheus.ts";
 import { finalBackupName } from "../src/operator/cluster/objects/index.ts";
 import { type Pod, resources } from "../src/operator/types/index.ts";
 import { enforcePolicies } from "./network-policies/enforcer.ts";
@@ -35,7 +36,7 @@ import {
   TestS3,
   until,
 } from "./rig/index.ts";
-import { Prometheus, scrapeJob } from "./rig/prometheus.ts";
+import { scrapeJob } from "./rig/scrape-job.ts";
 
 const namespace = "e2e-network-policies";
 const otherNamespace = "e2e-network-policies-other";

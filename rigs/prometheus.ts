@@ -1,63 +1,12 @@
-// A real Prometheus on this machine that scrapes pods of the test cluster.
+// A real Prometheus on this machine.
 
-import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Hopeless, until } from "../../rigs/until.ts";
-import { urlHost } from "../../rigs/url-host.ts";
-import { type KubeObject, type Pod, resources } from "../../src/operator/types/index.ts";
-import { api } from "./environment.ts";
-
-interface MonitorEndpoint {
-  readonly port: string;
-  readonly honorLabels?: boolean;
-  readonly relabelings?: readonly Readonly<Record<string, unknown>>[];
-}
-
-/** A PodMonitor, or a ServiceMonitor whose Service has the labels and port names of its pods. */
-export type Monitor = KubeObject<{
-  readonly selector: { readonly matchLabels: Readonly<Record<string, string>> };
-  readonly podTargetLabels?: readonly string[];
-  readonly podMetricsEndpoints?: readonly MonitorEndpoint[];
-  readonly endpoints?: readonly MonitorEndpoint[];
-}>;
-
-const labelName = (key: string): string => key.replace(/\W/g, "_");
-const snakeCase = (key: string): string => key.replace(/[A-Z]/g, (c) => `_${c.toLowerCase()}`);
-
-/**
- * The scrape job for a monitor's pods in one namespace, with the target labels that the Prometheus
- * operator gives. The targets are static, because Debian's Prometheus cannot discover pods.
- */
-export async function scrapeJob({ metadata, spec }: Monitor, namespace: string): Promise<object> {
-  const [endpoint] = spec?.podMetricsEndpoints ?? spec?.endpoints ?? [];
-  assert.ok(spec && endpoint, `${metadata.name} has an endpoint`);
-  const labelSelector = Object.entries(spec.selector.matchLabels)
-    .map((pair) => pair.join("="))
-    .join();
-  const { items } = await api.list<Pod>(resources.pods, { namespace, labelSelector });
-  const target = ({ metadata: { name, labels = {} }, spec: pod, status }: Pod) => {
-    const ports = pod?.containers.flatMap((container) => container.ports ?? []);
-    const port = ports?.find((it) => it.name === endpoint.port)?.containerPort;
-    assert.ok(port, `${name} has a port called ${endpoint.port}`);
-    const copied = (spec.podTargetLabels ?? []).map((key) => [labelName(key), labels[key]]);
-    return {
-      targets: [`${urlHost(status?.podIP)}:${port}`],
-      labels: { namespace, pod: name, endpoint: endpoint.port, ...Object.fromEntries(copied) },
-    };
-  };
-  return {
-    job_name: `${metadata.namespace}/${metadata.name}`,
-    honor_labels: endpoint.honorLabels ?? false,
-    static_configs: items.filter((pod) => pod.status?.podIP).map(target),
-    relabel_configs: (endpoint.relabelings ?? []).map((rule) =>
-      Object.fromEntries(Object.entries(rule).map(([key, value]) => [snakeCase(key), value])),
-    ),
-  };
-}
+import { Hopeless, until } from "./until.ts";
+import { urlHost } from "./url-host.ts";
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>;
@@ -80,7 +29,7 @@ export class Prometheus {
   }
 
   /**
-   * `jobs` are from `scrapeJob`, and `groups` are groups of rules. With `network`, NetworkPolicies see
+   * `jobs` are scrape configurations, and `groups` are groups of rules. With `network`, NetworkPolicies see
    * the scrapes as those of that pod.
    */
   static async start(
@@ -131,6 +80,19 @@ export class Prometheus {
     if (response.ok) return data;
     const message = `${JSON.stringify(parameters)}: ${error}`;
     throw [400, 422].includes(response.status) ? new Hopeless(message) : new Error(message);
+  }
+
+  /** Waits until each group of rules has been evaluated twice, so once on the present samples. */
+  async untilEvaluated(): Promise<void> {
+    const times = async (): Promise<string[]> => {
+      const { groups } = await this.get<{ groups: { lastEvaluation: string }[] }>("rules");
+      return groups.map((group) => group.lastEvaluation);
+    };
+    for (let round = 0; round < 2; round++) {
+      const before = await times();
+      const hasMoved = async () => (await times()).every((time, index) => time !== before[index]);
+      await until("an evaluation of the rules", hasMoved, 60, 500);
+    }
   }
 
   /** The samples of an instant query, without those that a panel cannot draw. */
