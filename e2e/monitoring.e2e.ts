@@ -119,12 +119,15 @@ async function untilData(queries: readonly string[]): Promise<void> {
 
 /** Checks that each variable offers the chosen value, and that each panel then has data. */
 async function assertDrawn(dashboard: object, chosen: Record<string, string>): Promise<number> {
-  const values: Record<string, string> = { ...chosen, __rate_interval: "2m" };
+  const values: Record<string, string> = { ...chosen, __rate_interval: "2m", __range: "1h" };
   const fill = (text: string): string =>
-    text.replace(/\$(\w+)/g, (_, name) => values[name] ?? assert.fail(`no variable ${name}`));
+    text.replace(/\$([a-z_]+)/g, (_, name) => values[name] ?? assert.fail(`no variable ${name}`));
   const { templating } = dashboard as { templating: { list: { name: string; query: string }[] } };
   const offers = templating.list.flatMap(({ name, query }) => {
-    const [, series, label] = /^label_values\((.*), (\w+)\)$/.exec(query) ?? [];
+    const [, series, label] =
+      /^label_values\((.*), (\w+)\)$/.exec(query) ??
+      /^query_result\((group by \((\w+)\) .*)\)$/.exec(query) ??
+      [];
     const value = `label_replace(vector(1), "${label}", "${values[name]}", "", "")`;
     return series === undefined ? [] : [`${fill(series)} and on (${label}) ${value}`];
   });

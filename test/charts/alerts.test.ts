@@ -63,6 +63,36 @@ const standby = (name: string, value: number | string): Series => ({
   [`quoin_cluster_standby_${name}{${cluster}}`]: value,
 });
 
+/** The members of shop/orders. Each has a leader (1), has none (0), or does not answer. */
+const members = (...all: (0 | 1 | "down")[]): Series =>
+  Object.fromEntries(
+    all.flatMap((state, index) => {
+      const labels = `{namespace="shop", quoin_dev_cluster="orders", pod="m${index}"}`;
+      if (state === "down") return [[`up${labels}`, 0]];
+      return [
+        [`up${labels}`, 1],
+        [`etcd_server_has_leader${labels}`, state],
+      ];
+    }),
+  );
+
+/** Neither of these may silence an alert of shop/orders. */
+const neighbours: Series = {
+  'quoin_cluster_available{namespace="shop", name="carts"}': 1,
+  'quoin_cluster_available{namespace="bank", name="orders"}': 1,
+  'quoin_server_closed{namespace="shop", quoin_dev_cluster="carts", pod="c"}': 1,
+  'quoin_server_closed{namespace="bank", quoin_dev_cluster="orders", pod="b"}': 1,
+};
+
+/** The cases in which the alerts from the members' own state are silent, although `bad` holds. */
+const silenced = (bad: Series): Series[] => [
+  { ...bad, [`quoin_cluster_available{${cluster}}`]: 0 },
+  { ...bad, [`quoin_cluster_available{${cluster}}`]: 1 },
+  { ...bad, [`quoin_server_closed{${pod}}`]: 1 },
+  // No member has a series, as in a hibernation. The targets are those of other programs.
+  { 'up{namespace="shop", pod="web"}': 0, 'etcd_server_has_leader{job="etcd"}': 0 },
+];
+
 const cases: Record<string, Case> = {
   QuoinClusterUnavailable: byValue(
     3,
@@ -188,6 +218,16 @@ const cases: Record<string, Case> = {
       { [`quoin_cluster_superseded{${cluster}}`]: 0 },
       { [`quoin_cluster_superseded{${cluster}}`]: 1, [`quoin_cluster_closed{${cluster}}`]: 1 },
     ],
+  },
+  QuoinNoLeader: {
+    minute: 1,
+    bad: { ...members(0, "down", "down"), ...neighbours },
+    good: [members(1, 1, "down"), members(1, 1, 0), ...silenced(members(0, "down", "down"))],
+  },
+  QuoinMemberDown: {
+    minute: 5,
+    bad: { ...members(1, 1, "down"), ...neighbours },
+    good: [members(0, 0, 0), { [`up{${pod}}`]: "0 0 0 1x117" }, ...silenced(members(1, 1, "down"))],
   },
   QuoinDatabaseNearQuota: byValue(
     10,
@@ -321,6 +361,22 @@ test("a missing segment, a silent standby and a missed objective of 30 s alert",
   return assertPasses([
     { ...input(series), promql_expr_test: fired.map((alert) => hasFired(alert, 30, true)) },
   ]);
+});
+
+test("a cluster whose members are all down has no leader", { skip }, () =>
+  assertPasses([
+    { ...input(members("down")), promql_expr_test: [hasFired("QuoinNoLeader", 1, true)] },
+  ]),
+);
+
+test("one member that takes the cluster for closed silences no alert", { skip }, () => {
+  const series = {
+    ...members(0, 0, "down"),
+    [`quoin_server_closed{${pod}}`]: 1,
+    [`quoin_server_closed{${pod.replace("-a-", "-b-")}}`]: 0,
+  };
+  const fired = ["QuoinNoLeader", "QuoinMemberDown"].map((alert) => hasFired(alert, 5, true));
+  return assertPasses([{ ...input(series), promql_expr_test: fired }]);
 });
 
 test("a standby without members and backups raises no alert", { skip }, () => {

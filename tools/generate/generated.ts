@@ -1,8 +1,9 @@
 import { apiPages } from "./api-page.ts";
-import { clusterDashboard } from "./dashboards/cluster.ts";
+import { clusterDashboard, membersDashboard } from "./dashboards/cluster.ts";
 import { dashboardJson } from "./dashboards/grafana.ts";
 import { operatorDashboard } from "./dashboards/operator.ts";
 import { flagsPage } from "./flags-page.ts";
+import { memberRules } from "./member-rules.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { definitionTexts, readDefinitions } from "./read-crds.ts";
 import { resourceTypes } from "./resource-types.ts";
@@ -23,6 +24,8 @@ export function generatedFiles(): Record<string, string> {
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),
     "charts/quoin/dashboards/quoin-operator.json": dashboardJson(operatorDashboard),
+    "manifests/standalone/quoin-members.json": dashboardJson(membersDashboard),
+    "manifests/standalone/quoin-rules.yaml": memberRules(),
     ...resourceTypes(definitions, readTypeHints()),
     ...definitionFiles(),
     ...versionedFiles(),

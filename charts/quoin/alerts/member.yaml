@@ -1,13 +1,38 @@
 # Alerts of members, from their own metrics (metrics.podMonitor). `runbook` is a page of docs/runbooks.
 - name: quoin-member
   rules:
+    - alert: QuoinNoLeader
+      # A failed scrape counts as a member without a leader, so this also fires if all members are down.
+      # While the operator reports the cluster, QuoinClusterUnavailable fires instead.
+      expr: |-
+        max by (namespace, quoin_dev_cluster) (etcd_server_has_leader{quoin_dev_cluster!=""} or up{quoin_dev_cluster!=""} == 0) == 0
+          unless on (namespace, quoin_dev_cluster) label_replace(quoin_cluster_available, "quoin_dev_cluster", "$1", "name", "(.*)")
+          unless min by (namespace, quoin_dev_cluster) (quoin_server_closed) == 1
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: No member of {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} reports a leader.
+        description: Without a leader, the cluster accepts no writes. A majority of its members is down or cut off, or Prometheus reaches none of them.
+        runbook: no-leader.md
+    - alert: QuoinMemberDown
+      # While the operator reports the cluster, its alerts tell a failure from a planned restart.
+      expr: |-
+        max by (namespace, quoin_dev_cluster, pod) (up{quoin_dev_cluster!=""}) == 0
+          unless on (namespace, quoin_dev_cluster) label_replace(quoin_cluster_available, "quoin_dev_cluster", "$1", "name", "(.*)")
+          unless on (namespace, quoin_dev_cluster) min by (namespace, quoin_dev_cluster) (quoin_server_closed) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: The member {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} does not answer Prometheus.
+        description: If another member fails, the cluster may lose its quorum.
+        runbook: member-down.md
     - alert: QuoinDatabaseNearQuota
       expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
       for: 10m
       labels: {severity: warning}
       annotations:
         summary: The data of {{ $labels.namespace }}/{{ $labels.pod }} fills {{ $value | humanizePercentage }} of its quota.
-        description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients and kubectl quoin top --sort=growth show who writes.
+        description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients shows who writes. So does kubectl quoin top --sort=growth.
         runbook: database-near-quota.md
     - alert: QuoinPrefixNearQuota
       # Every member reports the same prefixes.
@@ -42,7 +67,7 @@
       labels: {severity: warning}
       annotations:
         summary: The disk of {{ $labels.namespace }}/{{ $labels.pod }} takes {{ $value | humanizeDuration }} to make a write durable.
-        description: A slow disk delays writes and can cause leader elections. The dashboard's row Top clients and kubectl quoin top show whether one client loads it.
+        description: A slow disk delays writes and can cause leader elections. The dashboard's row Top clients shows whether one client loads it. So does kubectl quoin top.
         runbook: disk-slow.md
     - alert: QuoinLeaderChangesOften
       # increase() extrapolates, and could count a rolling restart as four changes.
@@ -55,5 +80,5 @@
       labels: {severity: warning}
       annotations:
         summary: EtcdCluster {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} has changed its leader {{ $value }} times in 15 minutes.
-        description: Requests wait or fail during each election. Common causes are a slow disk, too little CPU, and a client that kubectl quoin top shows.
+        description: Requests wait or fail during each election. Common causes are a slow disk, too little CPU, and a noisy client. kubectl quoin top shows the clients.
         runbook: leader-changes-often.md

@@ -7,7 +7,7 @@
       labels: {severity: critical}
       annotations:
         summary: No Quoin operator is active.
-        description: Clusters keep serving, but lost members are not replaced and spec changes are not applied.
+        description: Lost members are not replaced, and spec changes are not applied. The operator's alerts of clusters and backups are silent, so this does not show whether the clusters serve.
         runbook: operator-not-leading.md
     - alert: QuoinOperatorFailing
       expr: sum(rate(quoin_operator_passes_total{result="error"}[15m])) / sum(rate(quoin_operator_passes_total[15m])) > 0.5

@@ -1,16 +1,18 @@
-// The dashboard of one EtcdCluster. It reads the metrics of the members and of the operator.
+// The dashboards of one cluster. One reads the metrics of the members and of the operator. The other
+// is for clusters without Kubernetes, and has only the members' panels.
 
-import { colours, type Dashboard, graph, quantile, rate, stat, states, table } from "./grafana.ts";
-
-const selector =
-  (label: string) =>
-  (metric: string, ...matchers: string[]): string =>
-    `${metric}{${['namespace="$namespace"', `${label}="$cluster"`, ...matchers].join(", ")}}`;
-
-/** The chart's PodMonitor copies the pod's label quoin.dev/cluster. */
-const member = selector("quoin_dev_cluster");
-const status = selector("name");
-const backup = selector("cluster");
+import {
+  colours,
+  type Dashboard,
+  graph,
+  quantile,
+  rate,
+  seenInRange,
+  stat,
+  table,
+} from "./grafana.ts";
+import { healthOfMembers, healthWithOperator } from "./health.ts";
+import { backup, member, status } from "./selectors.ts";
 
 const each = (metric: string): string => `max by (pod) (${member(metric)})`;
 const eachRate = (metric: string): string => rate(member(metric), "pod");
@@ -19,46 +21,49 @@ const bySchedule = (metric: string): string => `max by (schedule) (${backup(metr
 
 const serverErrors = "Unknown|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded";
 
+const leaderChanges = stat(
+  "Leader changes",
+  "In the last hour. A rolling restart causes at least one.",
+  {
+    queries: {
+      changes: `round(max(increase(${member("etcd_server_leader_changes_seen_total")}[1h])))`,
+    },
+  },
+);
+
+const quotaUsed = stat("Quota used", "Of the fullest member. At 100 % the cluster refuses puts.", {
+  unit: "percentunit",
+  queries: {
+    used: `max(${member("etcd_mvcc_db_total_size_in_bytes")} / ${member("etcd_server_quota_backend_bytes")})`,
+  },
+  display: colours("green", [0.8, "orange"], [0.95, "red"]),
+});
+
+const versions = table(
+  "Versions",
+  "Quoin's version on each member.",
+  "pod, version",
+  member("quoin_version"),
+);
+
 const overview = [
+  healthWithOperator,
   [
-    stat("Available", "Whether a quorum answers the operator.", {
-      queries: {
-        available: `max(4 * ${status("quoin_cluster_closed")} > 0 or 3 * ${status("quoin_cluster_standby")} > 0 or 2 * ${status("quoin_cluster_hibernated")} > 0 or ${status("quoin_cluster_available")})`,
+    stat(
+      "Healthy members",
+      "As the operator counts them, and the members that the spec asks for.",
+      {
+        queries: {
+          healthy: `max(${status("quoin_cluster_healthy_members")})`,
+          wanted: `max(${status("quoin_cluster_wanted_members")})`,
+        },
       },
-      display: states(
-        ["No", "red"],
-        ["Yes", "green"],
-        ["Hibernated", "blue"],
-        ["Standby", "blue"],
-        ["Closed", "blue"],
-      ),
-    }),
-    stat("Members", "Healthy members, and the members that the spec asks for.", {
-      queries: {
-        healthy: `max(${status("quoin_cluster_healthy_members")})`,
-        wanted: `max(${status("quoin_cluster_wanted_members")})`,
-      },
-    }),
-    stat("Leader changes", "In the last hour. A rolling restart causes at least one.", {
-      queries: {
-        changes: `round(max(increase(${member("etcd_server_leader_changes_seen_total")}[1h])))`,
-      },
-    }),
-    stat("Quota used", "Of the fullest member. At 100 % the cluster refuses puts.", {
-      unit: "percentunit",
-      queries: {
-        used: `max(${member("etcd_mvcc_db_total_size_in_bytes")} / ${member("etcd_server_quota_backend_bytes")})`,
-      },
-      display: colours("green", [0.8, "orange"], [0.95, "red"]),
-    }),
+    ),
+    leaderChanges,
+    quotaUsed,
     stat("Free on volume", "Of the fullest volume.", {
       unit: "bytes",
       queries: { free: `min(${status("quoin_cluster_volume_free_bytes")})` },
-    }),
-    stat("Backup age", "Of the newest verified backup. A restore would lose this much time.", {
-      unit: "s",
-      queries: { age: `min(${backup("quoin_backup_age_seconds")})` },
-      display: { noValue: "No backup" },
     }),
   ],
   [
@@ -68,10 +73,7 @@ const overview = [
       "type, status, reason",
       status("quoin_cluster_condition"),
     ),
-    table("Versions", "Quoin's version on each member.", "pod, version", member("quoin_version")),
-    graph("Leader", "1 for the member that leads.", {
-      queries: { "{{pod}}": each("etcd_server_is_leader") },
-    }),
+    versions,
   ],
 ];
 
@@ -130,14 +132,10 @@ const byClient = (name: string): Record<string, string> => ({
 
 const topClients = [
   [
-    graph(
-      "Time by client",
-      "100 % is one member's main thread. kubectl quoin top has more detail.",
-      {
-        unit: "percentunit",
-        queries: byClient("busy_ratio"),
-      },
-    ),
+    graph("Time by client", "100 % is one member's main thread.", {
+      unit: "percentunit",
+      queries: byClient("busy_ratio"),
+    }),
     graph("Requests by client", "A client is a user, or else a host.", {
       unit: "reqps",
       queries: byClient("requests_per_second"),
@@ -285,28 +283,24 @@ const backups = [
 ];
 
 const ofArchive = (name: string): string => bySchedule(`quoin_backup_archive_${name}`);
-const noArchive = { noValue: "No archive" };
 
 const archive = [
   [
     stat("First restorable time", "The oldest time that a restore accepts.", {
       unit: "dateTimeAsIso",
       queries: { "{{schedule}}": `1000 * ${ofArchive("first_restorable_timestamp_seconds")}` },
-      display: noArchive,
     }),
     stat("Last restorable time", "On an idle cluster it moves only every few minutes.", {
       unit: "dateTimeAsIso",
       queries: { "{{schedule}}": `1000 * ${ofArchive("last_restorable_timestamp_seconds")}` },
-      display: noArchive,
     }),
     stat("Gaps", "Times between those two that cannot be restored. A restore leaves one too.", {
       queries: { "{{schedule}}": ofArchive("gaps") },
-      display: { ...colours("green", [1, "orange"]), ...noArchive },
+      display: colours("green", [1, "orange"]),
     }),
     stat("Proven until", "Up to this time, a replay has given the data of a later backup.", {
       unit: "dateTimeAsIso",
       queries: { "{{schedule}}": `1000 * ${ofArchive("proven_timestamp_seconds")}` },
-      display: { noValue: "No proof" },
     }),
   ],
   [
@@ -325,21 +319,36 @@ const archive = [
   ],
 ];
 
+const memberRows = {
+  Requests: requests,
+  "Top clients": topClients,
+  Raft: raft,
+  Storage: storage,
+  Processes: processes,
+};
+
+/** The clusters that have a member, or that the operator reports. Either source may be all there is. */
+const clusters = (matcher: string): string =>
+  [
+    seenInRange(`up{${matcher}, quoin_dev_cluster!=""}`),
+    `label_replace(${seenInRange(`quoin_cluster_available{${matcher}}`)}, "quoin_dev_cluster", "$1", "name", "(.*)")`,
+  ].join(" or ");
+
+const variables = [
+  { name: "namespace", label: "namespace", query: clusters('namespace!=""') },
+  { name: "cluster", label: "quoin_dev_cluster", query: clusters('namespace="$namespace"') },
+];
+
 export const clusterDashboard: Dashboard = {
   uid: "quoin-cluster",
   title: "Quoin / Cluster",
-  variables: [
-    { name: "namespace", label: "namespace", series: "quoin_cluster_available" },
-    { name: "cluster", label: "name", series: 'quoin_cluster_available{namespace="$namespace"}' },
-  ],
-  rows: {
-    Overview: overview,
-    Requests: requests,
-    "Top clients": topClients,
-    Raft: raft,
-    Storage: storage,
-    Processes: processes,
-    Backups: backups,
-    "Continuous backup": archive,
-  },
+  variables,
+  rows: { Overview: overview, ...memberRows, Backups: backups, "Continuous backup": archive },
+};
+
+export const membersDashboard: Dashboard = {
+  uid: "quoin-members",
+  title: "Quoin / Members",
+  variables,
+  rows: { Overview: [healthOfMembers, [leaderChanges, quotaUsed, versions]], ...memberRows },
 };

@@ -1,7 +1,7 @@
 // Lays out rows of panels as a dashboard in Grafana's JSON model.
 
 export interface Panel {
-  readonly type: "stat" | "timeseries" | "table";
+  readonly type: "stat" | "state-timeline" | "timeseries" | "table";
   readonly title: string;
   readonly description: string;
   /** The id of a Grafana unit, such as `bytes` or `s`. */
@@ -9,22 +9,31 @@ export interface Panel {
   /** PromQL, by its legend. A table has one query, and its legend lists the labels to show. */
   readonly queries: Readonly<Record<string, string>>;
   /** Fields of the panel's `fieldConfig.defaults`, such as `thresholds`. */
-  readonly display?: object;
+  readonly display?: { readonly mappings?: readonly object[] };
+  /** The panel's `fieldConfig.overrides`. */
+  readonly overrides?: readonly object[];
+  /** Fields of a stat's `options`, such as `textMode`. */
+  readonly options?: object;
 }
 
 export interface Dashboard {
   /** Links and bookmarks use it, so it must not change. */
   readonly uid: string;
   readonly title: string;
-  /** Each variable offers the values that a label has in a series. */
-  readonly variables: readonly { name: string; label: string; series: string }[];
+  /** Each variable offers the values that a label has in the result of a query. */
+  readonly variables: readonly { name: string; label: string; query: string }[];
   /** By title. The panels of an inner array share one line. */
   readonly rows: Readonly<Record<string, readonly (readonly Panel[])[]>>;
 }
 
 const datasource = { type: "prometheus", uid: "$datasource" };
 const gridWidth = 24;
-const heights = { stat: 4, timeseries: 8, table: 8 };
+const heights = { stat: 4, "state-timeline": 6, timeseries: 8, table: 8 };
+
+/** How missing data looks. It proves nothing, so it is neither good nor bad. */
+export const unknown = { text: "Unknown", color: "gray" };
+/** Without this, Grafana paints a stat without data in the colour of low values. */
+const noDataIsUnknown = { type: "special", options: { match: "null", result: unknown } };
 
 /** Thresholds for `Panel.display`: the colour of low values, then each bound with its colour. */
 export const colours = (base: string, ...steps: (readonly [number, string])[]): object => ({
@@ -40,6 +49,27 @@ export function states(...all: (readonly [text: string, color: string])[]): obje
   return { mappings: [{ type: "value", options }] };
 }
 
+/** `condition` is PromQL that has a result while the state applies. */
+export type State = readonly [text: string, color: string, condition: string];
+
+/** A panel's query and display for the first state that applies to each value of the label `by`, or to all for "". */
+export function firstState(by: string, all: readonly State[]): Pick<Panel, "queries" | "display"> {
+  const numbered = all.map(
+    ([, , condition], value) => `${value} * group by (${by}) (${condition})`,
+  );
+  return {
+    queries: { [by === "" ? "state" : `{{${by}}}`]: numbered.join(" or ") },
+    display: states(...all.map(([text, color]) => [text, color] as const)),
+  };
+}
+
+/** For `Panel.overrides`: a series whose legend is the text of a state gets that state's colour. */
+export const coloursByName = (all: readonly State[]): object[] =>
+  all.map(([text, fixedColor]) => ({
+    matcher: { id: "byName", options: text },
+    properties: [{ id: "color", value: { mode: "fixed", fixedColor } }],
+  }));
+
 export function dashboardJson({ uid, title, variables, rows }: Dashboard): string {
   const model = {
     uid,
@@ -54,11 +84,12 @@ export function dashboardJson({ uid, title, variables, rows }: Dashboard): strin
     templating: {
       list: [
         { type: "datasource", name: "datasource", label: "Data source", query: "prometheus" },
-        ...variables.map(({ name, label, series }) => ({
+        ...variables.map(({ name, label, query }) => ({
           type: "query",
           name,
           datasource,
-          query: `label_values(${series}, ${label})`,
+          query: `query_result(group by (${label}) (${query}))`,
+          regex: `/${label}="([^"]+)"/`,
           // Reloads when the time range changes, and sorts alphabetically.
           refresh: 2,
           sort: 1,
@@ -86,21 +117,35 @@ function layOut(rows: Dashboard["rows"]): object[] {
   return placed;
 }
 
-function panelModel({ type, title, description, unit = "short", queries, display }: Panel): object {
+function panelModel(panel: Panel): object {
+  const { type, title, description, unit = "short", queries, display, overrides = [] } = panel;
+  const isOverTime = type === "timeseries" || type === "state-timeline";
   const targets = Object.entries(queries).map(([legendFormat, expr], index) => ({
     refId: String.fromCharCode(65 + index),
     datasource,
     expr,
     ...(type === "table" ? { format: "table" } : { legendFormat }),
-    instant: type !== "timeseries",
-    range: type === "timeseries",
+    instant: !isOverTime,
+    range: isOverTime,
   }));
   const defaults = { unit, min: 0, ...colours("text"), ...display };
-  const fieldConfig = { defaults, overrides: [] };
+  const fieldConfig = { defaults, overrides };
   const common = { type, title, description, datasource, targets, fieldConfig };
+  const withDefaults = (more: object): object => ({
+    ...common,
+    fieldConfig: { defaults: { ...defaults, ...more }, overrides },
+  });
   if (type === "stat") {
     const reduceOptions = { calcs: ["lastNotNull"] };
-    return { ...common, options: { reduceOptions, graphMode: "none", colorMode: "value" } };
+    const mappings = [...(display?.mappings ?? []), noDataIsUnknown];
+    const options = { reduceOptions, graphMode: "none", colorMode: "value", ...panel.options };
+    return { ...withDefaults({ mappings, noValue: unknown.text }), options };
+  }
+  if (type === "state-timeline") {
+    // With the default mode, the panel would show the thresholds instead of the mappings.
+    const color = { mode: "fixed", fixedColor: unknown.color };
+    const options = { mergeValues: true, showValue: "auto", legend: { showLegend: false } };
+    return { ...withDefaults({ color }), options };
   }
   if (type === "timeseries") {
     const legend = { showLegend: true, displayMode: "list", placement: "bottom", calcs: [] };
@@ -120,11 +165,19 @@ const panel =
     ({ type, title, description, ...more }) satisfies Panel;
 
 export const stat = panel("stat");
+export const timeline = panel("state-timeline");
 export const graph = panel("timeseries");
 
 /** A table with a row for each combination of these labels in `expr`. */
 export const table = (title: string, description: string, labels: string, expr: string): Panel =>
   panel("table")(title, description, { queries: { [labels]: `max by (${labels}) (${expr})` } });
+
+/** The series of `expr`, with one more label. */
+export const withLabel = (expr: string, label: string, value: string): string =>
+  `label_replace(${expr}, "${label}", "${value}", "", "")`;
+
+/** The series that have existed at any time in the dashboard's range. */
+export const seenInRange = (series: string): string => `last_over_time(${series}[$__range])`;
 
 /** The sum of a counter's rates for each value of the labels `by`. */
 export const rate = (series: string, by: string): string =>

@@ -1,6 +1,16 @@
 // The dashboard of one installation of the operator, and of all clusters that it serves.
 
-import { colours, type Dashboard, graph, quantile, rate, stat, states, table } from "./grafana.ts";
+import {
+  colours,
+  type Dashboard,
+  graph,
+  quantile,
+  rate,
+  seenInRange,
+  stat,
+  states,
+  table,
+} from "./grafana.ts";
 
 const of = (metric: string, ...matchers: string[]): string =>
   `${metric}{${['job="$job"', ...matchers].join(", ")}}`;
@@ -29,7 +39,7 @@ const clusters = [
     ),
     stat("Schedules not ready", "Backup schedules whose condition BackupReady is not True.", {
       queries: { schedules: `sum(${of("quoin_backup_ready")} == bool 0)` },
-      display: { ...zeroIsGood, noValue: "No schedule" },
+      display: zeroIsGood,
     }),
   ],
   [
@@ -102,6 +112,6 @@ const processes = [
 export const operatorDashboard: Dashboard = {
   uid: "quoin-operator",
   title: "Quoin / Operator",
-  variables: [{ name: "job", label: "job", series: "quoin_operator_leader" }],
+  variables: [{ name: "job", label: "job", query: seenInRange("quoin_operator_leader") }],
   rows: { Clusters: clusters, Reconciling: reconciles, Processes: processes },
 };
