@@ -61,6 +61,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],
 
+  ["test/charts/first-row/**", "all"],
   ["test/charts/**", "ci"],
 
   ["test/kube/{operator,backup,noisy,restore}.test.ts", "ci"],
