@@ -14,7 +14,7 @@ export const familyMutants: readonly ServerMutant[] = [
   },
   {
     name: "back-to-an-older-snapshot",
-    seed: "bare/behind/busy/slow/budgets/mutant/218",
+    seed: "bare/behind/busy/slow/budgets/mutant/719",
     breaks: "a late acknowledgement of an older snapshot causes no new one",
     file: "core/raft/leader.ts",
     find: "if (!isOutdated) pr.becomeReplicate();",
