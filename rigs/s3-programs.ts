@@ -1,11 +1,11 @@
 // How each S3 server of the tests is started. None of them reports usage or looks for updates.
 
-import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./checkout.ts";
 import { freePorts } from "./free-ports.ts";
 import { toolFolder } from "./members/member.ts";
+import { readyMade } from "./ready-made.ts";
 import { urlHost } from "./url-host.ts";
 
 export const s3Keys = { accessKeyId: "quoin-test", secretAccessKey: "not-a-secret-0123456789" };
@@ -31,17 +31,6 @@ type Start = (setting: Setting) => Promise<{
   readonly leftovers?: string[];
 }>;
 
-const programs = (argument: string): string =>
-  execFileSync("bash", [join(root, "e2e/cluster/programs.sh"), argument], {
-    env: { ...process.env, PROGRAMS: "ready-made" },
-    encoding: "utf8",
-    stdio: ["ignore", "pipe", "inherit"],
-  }).trim();
-
-/** Why MinIO and SeaweedFS cannot be installed. False if they can. */
-export const lacksConda = (): string | false =>
-  programs("--source") !== "conda-forge" && "needs micromamba, mamba or conda, on x86-64";
-
 const versitygw: Start = async ({ folder, host, port, keys, tls }) => {
   const tools = toolFolder("versitygw");
   if (tools === undefined) throw new Error("needs Go to build versitygw");
@@ -58,7 +47,7 @@ const versitygw: Start = async ({ folder, host, port, keys, tls }) => {
 
 const minio: Start = async ({ folder, host, port, keys }) => ({
   command: [
-    ...[join(programs("minio"), "minio"), "server", "--quiet"],
+    ...[join(readyMade("minio"), "minio"), "server", "--quiet"],
     ...[`--address=${urlHost(host)}:${port}`, join(folder, "objects")],
   ],
   env: {
@@ -83,7 +72,7 @@ const seaweedfs: Start = async ({ folder, host, port, keys }) => {
   const ports = await freePorts(others.length);
   return {
     command: [
-      ...[join(programs("seaweedfs"), "weed"), "-logtostderr", "server", "-filer", "-s3"],
+      ...[join(readyMade("seaweedfs"), "weed"), "-logtostderr", "server", "-filer", "-s3"],
       ...[`-dir=${join(folder, "objects")}`, `-ip=${host}`, `-s3.port=${port}`],
       ...others.map((flag, n) => `-${flag}=${ports[n]}`),
       ...["filer", "s3"].map((it) => `-${it}.localSocket=${join(folder, it)}.sock`),

@@ -8,7 +8,8 @@ import {
   PutObjectLockConfigurationCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
-import { lacksApt, lacksConda, minioKmsKey } from "../../../rigs/s3-programs.ts";
+import { lacksConda } from "../../../rigs/ready-made.ts";
+import { lacksApt, minioKmsKey } from "../../../rigs/s3-programs.ts";
 import { S3Server } from "../../../rigs/s3-server.ts";
 import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import { addressMistakes } from "./address-mistakes.ts";
