@@ -1,5 +1,6 @@
 # The image of the server, the operator, etcdctl and etcdutl. It runs as user 65532 or any other, on
-# a read-only root file system, and has no shell.
+# a read-only root file system, and has no shell. It takes the commands of etcd's image, as
+# docs/docker.md shows.
 #
 #   docker build -t quoin .
 #   docker buildx build --platform linux/amd64,linux/arm64 ...
@@ -100,6 +101,15 @@ RUN set -eu; \
 # refuse to start any other.
 RUN install -d -m 755 /out/home/nonroot
 
+# A new named volume gets the owner of the folder that it covers, so the usual paths belong to the
+# image's user. etcd's image works in /var/lib/etcd, where a member without --data-dir keeps its data.
+# The link makes a volume at that path cover this image's working directory.
+RUN set -eu; \
+    mkdir -p /out/volumes/var/lib; \
+    cd /out/volumes; \
+    install -d -o 65532 -g 65532 backups data etcd etcd-data var/etcd; \
+    ln -s ../../home/nonroot var/lib/etcd
+
 # Without --platform, buildah 1.28 would keep the platform of the previous stage.
 FROM --platform=$TARGETPLATFORM $RUN_BASE
 COPY --from=build /out/lib/ /usr/lib/
@@ -113,6 +123,7 @@ COPY --from=build /quoin/dist /quoin/dist
 COPY --from=build /quoin/cache /quoin/cache
 COPY --from=build /out/bin/ /usr/local/bin/
 COPY --from=build --chown=65532:65532 /out/home/ /home/
+COPY --from=build /out/volumes/ /
 WORKDIR /home/nonroot
 COPY LICENSE /quoin/LICENSE
 # bin/quoin gives the reasons for these settings.
@@ -126,3 +137,4 @@ LABEL org.opencontainers.image.title=Quoin \
 USER 65532:65532
 EXPOSE 2379 2380 2381
 ENTRYPOINT ["/usr/local/bin/quoin"]
+CMD ["etcd"]

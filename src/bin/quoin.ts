@@ -74,13 +74,15 @@ const programs: Readonly<Record<string, Subprogram>> = {
   "check-peers": { load: async () => (await import("../operator/main.ts")).checkPeers },
 };
 
-/** Names under which the image links to this file; the launchers in bin/ pass the program's name. */
-const aliases: Record<string, string> = {
-  etcd: "server",
-  etcdctl: "ctl",
-  etcdutl: "util",
-  "kubectl-quoin": "kubectl",
-};
+/** The programs' file names. The image links them to this file, and bin/ has launchers for them. */
+const aliases: ReadonlyMap<string, string> = new Map([
+  ["etcd", "server"],
+  ["etcdctl", "ctl"],
+  ["etcdutl", "util"],
+  ["kubectl-quoin", "kubectl"],
+]);
+
+const programAt = (path = ""): string | undefined => aliases.get(basename(path));
 
 function cacheCompiledCode(): void {
   // The cache is beside the program, because other users could put code into a shared /tmp. If the
@@ -131,8 +133,11 @@ async function runFront(argv: string[]): Promise<number> {
 
 /** The program's name and its arguments. `help` and completion go to the program that follows them. */
 function routed(argv: string[]): string[] {
-  const alias = aliases[basename(process.argv[1] ?? "")];
-  if (alias !== undefined) return [alias, ...argv];
+  const linked = programAt(process.argv[1]);
+  if (linked !== undefined) return [linked, ...argv];
+  // etcd's image has no entry point, so a command for it begins with a program's name or path.
+  const named = programAt(argv[0]);
+  if (named !== undefined) return argv.with(0, named);
   const [first = "", second = "", ...rest] = argv;
   if (!Object.hasOwn(programs, second)) return argv;
   if (first === "help") return [second, ...rest, "--help"];
