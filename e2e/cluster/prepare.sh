@@ -28,6 +28,7 @@ has_substitute() { # PACKAGE
   case $1 in
     containerd) in_path containerd containerd-shim-runc-v2 ctr ;;
     containernetworking-plugins) cni_folder >/dev/null ;;
+    docker.io) in_path dockerd docker ;;
     iproute2) in_path ip ;;
     nftables) in_path nft ;;
     debian-archive-keyring) [ -e "$debian_keyring" ] ;;

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# programs.sh NAME...: gets the programs of k8s, coredns, helm, minio or seaweedfs, and prints their folder,
-# one line per name. Progress goes to stderr.
+# programs.sh NAME...: gets the programs of k8s, coredns, helm, compose, minio or seaweedfs, and prints their
+# folder, one line per name. Progress goes to stderr.
 # programs.sh --source: prints where they come from, conda-forge or go.
 #
 # By default Go builds the newest versions (e2e/tools/build.sh). With PROGRAMS=ready-made they come from
-# conda-forge, if micromamba, mamba or conda is in PATH. The last two come only from there.
+# conda-forge, if micromamba, mamba or conda is in PATH. The last three come only from there.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
 
@@ -12,6 +12,7 @@ declare -A packages=(
   [k8s]="kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3"
   [coredns]="coredns=1.8.4"
   [helm]="kubernetes-helm=4.2.0"
+  [compose]="docker-compose=5.5.1"
   [minio]="minio-server=2025.01.20.14.49.07"
   [seaweedfs]="seaweedfs=4.18"
 )
@@ -19,6 +20,7 @@ declare -A programs=(
   [k8s]="kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl"
   [coredns]=coredns
   [helm]=helm
+  [compose]=docker-compose
   [minio]=minio
   [seaweedfs]=weed
 )
@@ -72,7 +74,7 @@ if [ "$1" = --source ]; then
   exit
 fi
 for name; do
-  [ -n "${packages[${name:-?}]:-}" ] || { echo "programs: no '$name': use k8s, coredns, helm, minio or seaweedfs" >&2; exit 2; }
+  [ -n "${packages[${name:-?}]:-}" ] || { echo "programs: no '$name': use k8s, coredns, helm, compose, minio or seaweedfs" >&2; exit 2; }
 done
 [ -n "$conda" ] || exec bash "$root_dir/e2e/tools/build.sh" "$@"
 

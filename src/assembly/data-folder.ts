@@ -1,9 +1,9 @@
-// Checks that the data directory is writable, before the rest of the start.
+// Checks that the data directory is writable, and says what to do if it is not.
 
 import { open, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { getSystemErrorMessage } from "node:util";
-import { isDiskFull } from "../lib/caught.ts";
+import { errorOf, isDiskFull } from "../lib/caught.ts";
 import type { Disk } from "../ports/index.ts";
 import { BootError, type MemberOptions, walDirOf } from "../server/index.ts";
 
@@ -20,11 +20,8 @@ export async function openDataFolder(disk: Disk, folders: Folders): Promise<void
   } catch (error) {
     // A member must start on a full disk, so that clients can delete data.
     if (isDiskFull(error)) return;
-    const { code, errno, syscall, path, message } = error as NodeJS.ErrnoException;
-    const why =
-      errno === undefined ? message : `${syscall} ${path}: ${getSystemErrorMessage(errno)}`;
-    const advice = "make it a folder that this user can write to, or give another --data-dir";
-    const text = `cannot access data directory: ${why}; ${advice}`;
+    const text = withAdvice(errorOf(error));
+    const { code } = error as NodeJS.ErrnoException;
     const isJoining = folders.initialClusterState === "existing";
     if (code === "EACCES" && isJoining && (await hasNoData(disk, folders)))
       throw new BootError("join", text, error);
@@ -40,4 +37,23 @@ export async function openDataFolder(disk: Disk, folders: Folders): Promise<void
 async function hasNoData(disk: Disk, folders: Folders): Promise<boolean> {
   const mayExist = (path: string): Promise<boolean> => disk.exists(path).catch(() => true);
   return !(await mayExist(folders.dataDir)) && !(await mayExist(walDirOf(folders)));
+}
+
+/** The message of a failed start. The test file does not prove access to subfolders or to a --wal-dir. */
+export function startFailureText(caught: unknown, { dataDir, walDir = dataDir }: Folders): string {
+  const error: NodeJS.ErrnoException = errorOf(caught);
+  const { code, path, message } = error;
+  if (code !== "EACCES" || path === undefined) return message;
+  const isOfData = [dataDir, walDir].some((it) => !relative(it, path).startsWith(".."));
+  return isOfData ? withAdvice(error) : message;
+}
+
+function withAdvice({ code, errno, syscall, path, message }: NodeJS.ErrnoException): string {
+  const why = errno === undefined ? message : `${syscall} ${path}: ${getSystemErrorMessage(errno)}`;
+  const advice =
+    code === "EACCES"
+      ? `run \`chown -R ${process.getuid?.()}:${process.getgid?.()}\` on the directory or its volume, ` +
+        "or start the member as the owner. For a container, see docs/docker.md#a-volume-of-another-user"
+      : "make it a folder that this user can write to, or give another --data-dir";
+  return `cannot access data directory: ${why}; ${advice}`;
 }

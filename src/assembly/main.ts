@@ -55,7 +55,7 @@ import { PlainClients } from "../tls/index.ts";
 import { allocateBeyondEnd } from "./allocate.ts";
 import { buildClientPort, type ClientPort } from "./client-port.ts";
 import { refuseCopiedSnapshot } from "./copied-snapshot.ts";
-import { openDataFolder } from "./data-folder.ts";
+import { openDataFolder, startFailureText } from "./data-folder.ts";
 import { createDiscovery } from "./discovery.ts";
 import { Engines, exitAtOnce } from "./engines.ts";
 import { reuseLargeBlocks } from "./large-blocks.ts";
@@ -231,7 +231,7 @@ class ServerProcess {
       if (!(error instanceof BootError)) this.#engines.beforeExit(error);
       const isCutShort = isWait(error) || error === this.#waiting.signal.reason;
       if (this.#stopSignal !== undefined && isCutShort) return endBy(this.#stopSignal);
-      this.#logger.fatal("cannot start", fatalFields(messageOf(error)));
+      this.#logger.fatal("cannot start", fatalFields(startFailureText(error, this.#config)));
       if (error instanceof DiscoveryError) this.#logDiscoveryFailed(error);
       await this.#close();
       return exitCodeOf(error);

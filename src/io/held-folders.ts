@@ -52,10 +52,11 @@ export class HeldFolders {
     });
   }
 
-  /** Applies `showPaths` to the error's message. */
+  /** Applies `showPaths` to the error's message, and to the `path` of a system error. */
   withPaths<T>(error: T): T {
     if (error instanceof Error && error.message.includes(descriptors)) {
       error.message = this.showPaths(error.message);
+      if ("path" in error) error.path = this.showPaths(String(error.path));
     }
     return error;
   }

@@ -1,5 +1,6 @@
 // Runs the README's commands as they are written.
-// e2e/quickstart.e2e.ts and e2e/readme.e2e.ts run those for Kubernetes.
+// e2e/quickstart.e2e.ts and e2e/readme.e2e.ts run those for Kubernetes, and e2e/docker.e2e.ts those
+// for Docker.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,5 +32,10 @@ test("the README installs the operator with the quickstart's commands", () => {
 });
 
 test("the README's other commands are those of the e2e files and package.test.ts", () => {
-  assert.deepEqual(readme.unusedHeadings(), ["Try it", "A cluster with backups", "The programs"]);
+  assert.deepEqual(readme.unusedHeadings(), [
+    "Try it",
+    "A cluster with backups",
+    "In Docker",
+    "The programs",
+  ]);
 });
