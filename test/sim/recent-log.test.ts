@@ -93,6 +93,21 @@ test("a follower that has missed more than the recent log gets a snapshot", asyn
   assert.equal(story.hasSentSnapshot, true);
 });
 
+test("a member that restarts before it has written a whole recent log still deletes segments", async () => {
+  using story = await LogStory.of({ snapshotCount: 100, walSegmentBytes: 100_000 });
+  const host = story.host(3);
+  const segments: number[] = [];
+  for (let run = 0; run < 4; run++) {
+    await story.write(1000);
+    await story.caughtUp();
+    segments.push(host.log?.wal.segmentCount ?? 0);
+    host.crash("restart", false);
+    host.start();
+    await story.within(5000, () => host.up);
+  }
+  assert.ok(segments[3]! < 2 * segments[0]!, `${segments} segments`);
+});
+
 test("a former leader's uncommitted entries are replaced at once, not one by one", async () => {
   using story = await LogStory.of();
   story.w.isolate(story.host(1));

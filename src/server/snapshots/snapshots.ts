@@ -253,11 +253,10 @@ export class Snapshots {
     return Math.min(this.#markerAt, needed);
   }
 
+  /** Also deletes the recent log of an earlier process, which lies below `#releasedAt` from the start. */
   async #release(): Promise<void> {
-    const at = this.#releasable();
-    if (at <= this.#releasedAt) return;
-    this.#releasedAt = at;
-    await this.#deps.wal.releaseTo(index(at));
+    this.#releasedAt = Math.max(this.#releasedAt, this.#releasable());
+    await this.#deps.wal.releaseTo(index(this.#releasedAt));
   }
 
   /** Stores a received database beside the engine, durably. */
