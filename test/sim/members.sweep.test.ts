@@ -27,8 +27,8 @@ describe("a member that joins while clients write", () => {
       seed: "0",
       breaks: "the log is kept from a snapshot's index on until the member has it",
       file: "server/snapshots/snapshots.ts",
-      find: "Math.min(this.#markerAt, this.#deps.keptLog.floor(this.#releasedAt))",
-      put: "this.#markerAt",
+      find: "keptLog.floor(this.#releasedAt), ",
+      put: "",
     });
     try {
       // Timing decides whether a cut falls into every transfer, so not each seed shows it.
