@@ -19,6 +19,7 @@ import { playRestore } from "../restores.ts";
 import { reconcile, run } from "../story.ts";
 import { standbySpec } from "../switchover/site.ts";
 import { World } from "../world.ts";
+import { Trial } from "./trial.ts";
 import { User } from "./user.ts";
 
 const [a, b] = sides;
@@ -235,4 +236,12 @@ test("a side that loses its last volume after the consent to go on is advised to
   await pair.wait(30);
   await takeAllAdvice(pair);
   await pair.assertServedBy(b);
+});
+
+test("the choices that lose nothing keep a promoted side whose primary Git has put back", async () => {
+  const trial = new Trial({ from: manifest(a), edit: manifest(a) });
+  await trial.begin();
+  await trial.promoteBeforeSync(7);
+  await trial.followAdvice();
+  assert.deepEqual([trial.pair.site(a).serves, trial.pair.site(b).serves], [false, true]);
 });

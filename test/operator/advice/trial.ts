@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../rigs/random.ts";
-import { type EtcdClusterSpec, isPrimary } from "../../../src/operator/types/index.ts";
+import {
+  consentRemedy,
+  type EtcdClusterSpec,
+  isPrimary,
+  isStandby,
+} from "../../../src/operator/types/index.ts";
 import { harm } from "../losses.ts";
 import { type Side, sides } from "../pair/bucket.ts";
 import { loseQuorum, recover, restoreInPlace } from "../pair/disasters.ts";
@@ -133,6 +138,18 @@ export class Trial {
     await begin?.(this.pair);
   }
 
+  /** The user forces the standby's promotion in an outage, and Git then applies its manifest again. */
+  async promoteBeforeSync(phases: number): Promise<void> {
+    const site = [...this.pair.sites.values()].find(({ cluster }) => isStandby(cluster));
+    const inGit = site?.cluster.spec.pair;
+    if (site === undefined || inGit === undefined) return;
+    this.inject("the storage fails", site.side);
+    await this.#user.take({ site, remedy: consentRemedy("force", site.cluster) });
+    for (let left = phases; left > 0; left--) await this.nextPhase();
+    this.#apply({ pair: inGit });
+    this.pair.bucket.isDown = false;
+  }
+
   revert(): void {
     const { from = plain, edit } = this.#operation;
     if (edit) this.#apply(from);
@@ -187,8 +204,8 @@ export class Trial {
   get #isAsSpecified(): boolean {
     return [...this.pair.sites.values()].every((site) => {
       const { spec, status } = site.cluster;
-      const isStandby = spec.pair !== undefined && !isPrimary(site.cluster);
-      const role = spec.hibernation?.enabled ? "Hibernated" : isStandby ? "Standby" : "Serving";
+      const follows = spec.pair !== undefined && !isPrimary(site.cluster);
+      const role = spec.hibernation?.enabled ? "Hibernated" : follows ? "Standby" : "Serving";
       return site.says("Ready").startsWith(`True ${role}:`) && status?.problems === undefined;
     });
   }
@@ -288,6 +305,7 @@ export function playSeed(seed: number): Promise<void> {
         if (!(await trial.nextPhase())) trial.pair.pass(30);
       trial.inject(pick(Object.keys(faults)), pick(trial.sides));
     }
+    if (random.below(4) === 0) await trial.promoteBeforeSync(random.below(8));
     await trial.followAdvice(pick);
   });
 }

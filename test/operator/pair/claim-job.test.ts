@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
 import { ClaimTimes } from "../../../src/operator/cluster/claim-times.ts";
 import { pairReader, pairRestore } from "../../../src/operator/cluster/plan/intent/pair-storage.ts";
 import { sides } from "./bucket.ts";
@@ -104,4 +105,21 @@ test("claims and lookups get the schedule's resources, and the Jobs that load da
   const restore = { source: {}, job: { serviceAccountName: "own" } };
   const own = { ...cluster, spec: { ...cluster.spec, bootstrap: { restore } } };
   assert.deepEqual(pairReader(own, limited).job, restore.job);
+});
+
+test("a side without an epoch gets one after a damaged claim by switching over and back", async () => {
+  const pair = await started();
+  pair.bucket.plant(pair.bucket.claimKeys.at(-1) ?? "", Buffer.from("{"));
+  forgetRecords(pair.bucket);
+  await pair.settle();
+  const site = pair.site(a);
+  const { turn: _, ...status } = site.cluster.status ?? {};
+  site.setStatus(status);
+  await pair.wait(61);
+  assert.match(site.says("Degraded"), /^True TurnNotClaimed.*switch over and back/);
+  for (const primary of [b, a]) {
+    pair.sync(primary);
+    await pair.assertServedBy(primary);
+  }
+  assert.equal(site.cluster.status?.turn?.number, 3);
 });

@@ -7,8 +7,9 @@ import { features, neededRelease } from "../../../../backup/index.ts";
 import {
   type Advice,
   advise,
+  claimReport,
+  editRemedy,
   type FoundProblem,
-  failureOf,
   hasReason,
   isClosed,
 } from "../../../types/index.ts";
@@ -38,19 +39,27 @@ export function unclaimedProblem(facts: Facts): FoundProblem | undefined {
   const danger = doBothServe
     ? "both sides serve, and neither closes before this one has an epoch"
     : "this side serves without an epoch, so it would not close if the other side were promoted";
-  const remedy = obstacle ?? (params ? "wait for its Job" : withoutJob(facts));
+  const remedy = obstacle ?? awaited(facts, params !== undefined);
   return { reason: "TurnNotClaimed", severity, ...advise`${danger}. To claim one, ${remedy}` };
 }
 
 function jobObstacle(facts: Facts): Advice | string | undefined {
   const job = jobOfClaim(facts, lateClaim(facts));
-  const failure = failureOf(job);
-  const needed = failure && neededRelease(failure, "turns");
+  const report = claimReport(job);
+  // The storage has answered, and `claimLate` records that.
+  if (report?.kind === "Refused") return undefined;
+  const needed = report?.kind === "Failed" && neededRelease(report, "turns");
   return needed ? `set spec.version or spec.image to ${needed}` : claimObstacle(job);
 }
 
-function withoutJob(facts: Facts): string {
+/** What the claim needs if its Job has no obstacle. `isDue` says that `lateClaim` has a claim. */
+function awaited(facts: Facts, isDue: boolean): Advice | string {
   const schedule = epochSchedule(facts);
+  if (facts.cluster.spec.paused) return advise`${editRemedy({ "spec.paused": null })}`;
   if (schedule === undefined) return "correct the pair's schedule";
+  if (isDue) return "wait for its Job";
+  const newest = schedule.status?.archive?.turn;
+  if (newest !== undefined)
+    return `switch over and back: the newest epoch, ${newest.number}, has no intact claim`;
   return `get the archiver of schedule ${schedule.metadata.name} to report the epochs. It must be able to read _pairs/ in the storage, and the image and the CRDs must be of Quoin ${features.turns} or later`;
 }
