@@ -105,6 +105,27 @@ for (const [role, slot] of [
   });
 }
 
+test("a leader whose reads hang too hands over, so that a follower that is behind gets its entries", async () => {
+  using story = await SickStory.of();
+  story.host(3).crash("away", false);
+  await story.write(2, 6000);
+  story.host(1).disk.hang();
+  story.host(1).disk.faults.onRead = () => new Promise(() => undefined);
+  story.host(3).start();
+  assert.ok((await story.write(2, 10_000)) < 4000);
+  assert.deepEqual([story.leader, story.states], [2, ["DiskHung out", "", ""]]);
+});
+
+test("a leader whose reads hang too keeps leading if a follower's disk has hung before", async () => {
+  using story = await SickStory.of();
+  story.host(3).disk.hang();
+  await story.write(2, 60_000);
+  story.host(1).disk.hang();
+  story.host(1).disk.faults.onRead = () => new Promise(() => undefined);
+  await story.pass(20_000);
+  assert.deepEqual([story.leader, story.counts.transfers], [1, 0]);
+});
+
 test("no member steps aside while all disks are slow", async () => {
   using story = await SickStory.of();
   for (const [i, { disk }] of story.w.list.entries()) disk.faults.slowUs = 900_000 - i * 300_000;

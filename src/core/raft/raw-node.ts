@@ -399,6 +399,7 @@ const progressOf = (r: Raft): ProgressStatus[] =>
     learner: pr.isLearner,
     recentActive: pr.recentActive,
     paused: pr.isPaused(),
+    reading: pr.reading !== undefined,
     inflight: pr.inflights.count,
     pendingSnapshot: pr.pendingSnapshot,
   }));

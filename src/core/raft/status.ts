@@ -18,6 +18,8 @@ export interface ProgressStatus {
   readonly recentActive: boolean;
   /** Sending waits for an answer. */
   readonly paused: boolean;
+  /** Sending waits for one of `Ready.logReads`. */
+  readonly reading: boolean;
   readonly inflight: number;
   /** In state snapshot, the index of the snapshot being sent. Otherwise 0. */
   readonly pendingSnapshot: Index;

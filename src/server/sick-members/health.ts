@@ -390,7 +390,10 @@ export class Health {
     if (this.#isTransferring || clock.nowMs() - this.#transferStartedMs < this.#intervalMs(cause))
       return;
     if (cause === "DiskSlow" && clock.nowMs() - this.#transferredMs < slowTransferPauseMs) return;
-    const target = this.#successor(this.#electingVoters(cause, healthier));
+    const target = this.#successor(
+      this.#electingVoters(cause, healthier),
+      this.#starvedVoters(cause),
+    );
     if (target === undefined) return;
     logger.warn("this leader is sick; handing over", { cause, to: hexId(target) });
     this.#isTransferring = true;
@@ -421,12 +424,27 @@ export class Health {
   }
 
   /**
+   * The voters that wait for a read of this leader's hung disk. They report that they are behind, but they
+   * can vote, and the next leader can feed them. One whose own disk hangs has unacknowledged entries.
+   */
+  #starvedVoters(cause: Cause): MemberId[] {
+    if (cause !== "DiskHung") return [];
+    const isStarved = ({ id, learner, reading, inflight }: ProgressStatus): boolean =>
+      !learner && reading && inflight === 0 && this.#reaches(id);
+    const { progress } = this.#deps.node.status();
+    return progress.filter(isStarved).map(({ id }) => id);
+  }
+
+  /**
    * Chooses the next leader, if there is a fit one. It must reach a majority without this member, whose
    * vote would wait for its disk. It should also reach every follower that this leader reaches.
    */
-  #successor(electors: readonly MemberId[]): MemberId | undefined {
-    const electable = electors.filter((candidate) =>
-      this.#isMajority(electors.filter((id) => !this.#areDisconnected(candidate, id))),
+  #successor(electors: readonly MemberId[], starved: readonly MemberId[]): MemberId | undefined {
+    const voters = [...new Set([...electors, ...starved])];
+    const electable = electors.filter(
+      (candidate) =>
+        !starved.includes(candidate) &&
+        this.#isMajority(voters.filter((id) => !this.#areDisconnected(candidate, id))),
     );
     const followers = this.#otherVoters().filter(({ id }) => this.#reaches(id));
     const reachingAll = electable.find((candidate) =>
