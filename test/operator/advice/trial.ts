@@ -236,6 +236,8 @@ export class Trial {
   ): Promise<void> {
     for (let taken = 0; ; taken++) {
       await this.#waitLong();
+      for (const site of this.pair.sites.values())
+        assert.ok(!site.hasOldKey, `a pod of ${site.side} keeps a revoked key`);
       if (this.#isBeyondHelp) return;
       if (this.#isAsSpecified) break;
       assert.ok(taken < remediesMax, "the advice does not end");

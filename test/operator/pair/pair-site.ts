@@ -148,6 +148,17 @@ export class PairSite extends Site {
     this.present.revision = this.revision + 1;
   }
 
+  /** Whether a standby's or a handover's pod runs with a key that the storage refuses. */
+  get hasOldKey(): boolean {
+    const isFollowing = [...this.jobs.values()].some(
+      (it) => it.command === "backup standby" && !it.done,
+    );
+    return (
+      (isFollowing && this.#keys.standby !== this.keyVersion) ||
+      (this.job?.state === "running" && this.#keys.handover !== this.keyVersion)
+    );
+  }
+
   get seedVolume(): string {
     return this.volumes.get(this.cluster.status?.seed ?? "")?.uid ?? "";
   }

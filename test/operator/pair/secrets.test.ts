@@ -98,9 +98,13 @@ test("the Job of a closed cluster is replaced only once it fails", async () => {
   const pair = await formed();
   const site = pair.site(a);
   pair.sync(b);
-  await pair.until(() => site.cluster.status?.handover?.phase === "Closed");
+  await pair.until(() => pair.bucket.answers[a].size > 0);
+  await pair.settle([a]);
+  assert.equal(site.cluster.status?.handover?.phase, "Closed");
   assert.equal(deletesJob(site, { "s3-keys": "2" }), false);
   site.keyVersion++;
+  await site.move();
+  assert.equal(deletesJob(site, { "s3-keys": "2" }), true);
   await pair.assertServedBy(b);
 });
 

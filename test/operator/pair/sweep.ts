@@ -66,6 +66,9 @@ class Scenario {
     "the storage fails or returns": ({ bucket }) => {
       bucket.isDown = !bucket.isDown;
     },
+    "the storage's key is rotated": (site) => {
+      site.keyVersion++;
+    },
     "the schedule goes or returns": (site) => {
       site.hasSchedule = !site.hasSchedule;
     },

@@ -56,14 +56,15 @@ function lose(world: Platform, pick: Pick): void {
   harm(world, pick(sound), pick(["volume-gone", "volume-deleted"]));
 }
 
+export const hasLoss = (world: Platform): boolean =>
+  world.cluster.status?.replacing?.cause.startsWith("Volume") ||
+  votersOf(world).some((it) => world.volumes.get(it)?.deleting !== false);
+
 /** A member that is lost while the cluster shrinks gets no successor, so the loss would choose the zone. */
 function scale(world: Platform, pick: Pick): void {
   const replicas = pick([1, 3, 3, 3, 5, 5]);
-  const { spec, status } = world.cluster;
-  const hasLoss =
-    status?.replacing?.cause.startsWith("Volume") ||
-    votersOf(world).some((it) => world.volumes.get(it)?.deleting !== false);
-  if (!(hasLoss && replicas === 3 && spec.replicas > 3)) world.edit({ replicas });
+  if (!(hasLoss(world) && replicas === 3 && world.cluster.spec.replicas > 3))
+    world.edit({ replicas });
 }
 
 export const changes: Events = {

@@ -5,7 +5,15 @@ import { seededRandom } from "../../../rigs/random.ts";
 import { labelCluster, labelZone } from "../../../src/operator/cluster/objects/index.ts";
 import { harm, votersOf } from "../losses.ts";
 import { drivers } from "./driver.ts";
-import { blockades, changes, type Events, makeRoom, type Pick, squeezes } from "./events.ts";
+import {
+  blockades,
+  changes,
+  type Events,
+  hasLoss,
+  makeRoom,
+  type Pick,
+  squeezes,
+} from "./events.ts";
 import { Operator } from "./operator.ts";
 import { largeNodeMiB, Platform } from "./platform.ts";
 import { fewerServing, serving, silentWait, unevenSpread, waits } from "./rules.ts";
@@ -69,9 +77,12 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   const wasEven = unevenSpread(world) === undefined;
   const settled = votersOf(world);
   let fewest = owed;
+  // Such a member gets no successor, even if the user then stops the shrinking halfway.
+  let isLostInShrinking = false;
   happen(squeezes);
   for (let left = pick([1, 2, 3]); left > 0; left--) {
     happen(changes);
+    isLostInShrinking ||= hasLoss(world) && world.cluster.spec.replicas < settled.length;
     for (let passes = pick([0, 2, 5, 11, 30]); passes > 0; passes--) operator.pass();
     fewest = Math.min(fewest, world.cluster.spec.replicas);
     if (pick([true, false, false])) operator.kill(pick([3, 30, 600]));
@@ -86,7 +97,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   const wasForced = votersOf(world).some(
     (it) => world.boundByForce.has(it) && !settled.includes(it),
   );
-  if (wasEven && isWhole && !wasForced) assert.ifError(unevenSpread(world));
+  if (wasEven && isWhole && !wasForced && !isLostInShrinking) assert.ifError(unevenSpread(world));
   assert.ifError(silentWait(world));
   const lasting = waits(world);
   if (pick([true, false, false, false])) {
