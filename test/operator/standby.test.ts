@@ -128,6 +128,17 @@ test("a standby that is its source's successor says how to get its own data", ()
   );
 });
 
+test("a blocked promotion offers Force only with data, and says that archived writes are lost", () => {
+  const world = new StandbyWorld();
+  world.report = { state: "Failing", problem: "Denied." };
+  world.ask(promoted("IfSourceStopped"));
+  assert.doesNotMatch(world.says("Degraded"), /--force/);
+  world.report = { ...world.report, revision: 40, replayedTime };
+  run(world);
+  assert.ok(world.says("Degraded").includes(`after ${replayedTime}, archived or not`));
+  assert.match(world.says("Degraded"), /promote a --force$/);
+});
+
 test("a promotion changes only the pod's annotation, and then the cluster forms and grows", () => {
   const world = new StandbyWorld();
   assert.deepEqual(world.ask(promoted("IfSourceStopped")), ["annotate pod"]);
@@ -229,14 +240,6 @@ test("no member starts because standby is lost, or because promote comes back fr
   dropped.cluster = { ...dropped.cluster, metadata: { ...dropped.cluster.metadata, annotations } };
   run(dropped);
   assert.equal(conditionOf(dropped.cluster, "Degraded")?.reason, "DefinitionOutdated");
-});
-
-test("a promotion that a failure holds back names the command that forces it", () => {
-  const world = new StandbyWorld();
-  world.ask(promoted("IfSourceStopped"));
-  world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
-  run(world);
-  assert.match(world.says("Degraded"), /kubectl quoin -n ns promote a --force$/);
 });
 
 test("a standby that fails, falls silent or has no pod is not Ready, and keeps its last position", () => {

@@ -210,7 +210,11 @@ export class PairSite extends Site {
         !this.#reach(this.bucket, "standby") && {
           standby: {
             ...seen.standby,
-            report: { state: "Failing", problem: "The storage does not answer." },
+            report: {
+              state: "Failing",
+              problem: "The storage does not answer.",
+              ...(this.replica?.held && { revision: this.replica.held.revision }),
+            },
           },
         }),
       // Only the advice on a lost quorum needs them. They would also start the search for earlier data.

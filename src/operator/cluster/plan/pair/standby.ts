@@ -162,8 +162,11 @@ export function standbyWait(facts: Facts, job: string): Plan | undefined {
   const advice = facts.observed.standby?.cannotTakeOver
     ? advise`set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
     : advise`${status.problem.replace(/\.$/, "")}${inPair}. ${repairRemedy("FixJob", `See the logs of Job ${job}`)}`;
+  // Force promotes the data that the standby has, so it does not help one without any.
   const isPromotionBlocked =
-    status.state === "Failing" && facts.intent.promote === "IfSourceStopped";
+    status.state === "Failing" &&
+    status.revision !== undefined &&
+    facts.intent.promote === "IfSourceStopped";
   const force = commandRemedy(
     sideOf(facts.cluster),
     ["promote", "--force"],
