@@ -24,7 +24,7 @@ export interface Offer {
 
 /** As a merge patch does. */
 function merged(target: unknown, patch: unknown): unknown {
-  if (typeof patch !== "object" || patch === null) return patch;
+  if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
   const fields: Record<string, unknown> = { ...(target as object) };
   for (const [name, value] of Object.entries(patch)) {
     if (value === null) delete fields[name];
@@ -63,6 +63,9 @@ export class User {
   }
 
   #applies(site: PairSite, remedy: Remedy): boolean {
+    // The status offers this only "if the pair is new".
+    if (remedy.kind === "Edit" && "spec.pair.sides" in remedy.set)
+      return site.bucket.histories.size === 0;
     if (remedy.kind === "Edit")
       return JSON.stringify(edited(site, remedy.set)) !== JSON.stringify(site.cluster.spec);
     if (remedy.kind === "Command") {
