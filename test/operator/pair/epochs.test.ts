@@ -58,6 +58,19 @@ test("a side without a quorum learns of a promotion, is offered no recovery, and
   await pair.assertServedBy(b);
 });
 
+test("a closed side without a quorum is offered a recovery once it may reopen", async () => {
+  const pair = await started(3);
+  await promote(pair, "force");
+  pair.apply(a, manifest(b));
+  await pair.wait(130);
+  assert.equal(pair.site(a).record.phase, "Closed");
+  await withoutQuorum(pair);
+  assert.equal(recover(pair, pair.site(a)), false);
+  pair.consent(a, pair.advised(a, "reopen"));
+  await pair.settle();
+  assert.ok(recover(pair, pair.site(a)), pair.report);
+});
+
 const starts: Record<string, (pair: Pair) => unknown> = {
   "a recovery": async (pair) => {
     await withoutQuorum(pair);

@@ -125,6 +125,9 @@ export const hardObstacle = (facts: Facts): Advice | string | undefined =>
  */
 function epochObstacle(facts: Facts): Advice | string | undefined {
   if (facts.status.demotion !== undefined) return "this cluster is becoming a standby";
+  // A closed side's consent is to reopen, which needs a quorum.
+  const { phase, ifVoided } = facts.status.handover ?? {};
+  if (phase === "Reopening" && !ifVoided) return undefined;
   // With a consent to overtake the other side's epoch, a recovery is offered even if the storage is
   // down. The recovered member may still have to wait for the storage, to claim its epoch there.
   const lost = mayOvertake(facts, competingEpoch(facts)) ? undefined : lostEpochProblem(facts);
