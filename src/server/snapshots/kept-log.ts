@@ -95,10 +95,11 @@ export class KeptLog {
     return this.#deps.hasPeers() ? Math.max(1, this.#recentAfter()) : Number.POSITIVE_INFINITY;
   }
 
-  /** On a small disk, the recent log gives way to the state, down to one segment. */
+  /** On a small disk, the recent log gives way to the state, down to one segment. A lone member keeps only that. */
   #recentAfter(): number {
-    const { recentBytes, diskBudget: disk, stateBytes, indexWithin } = this.#deps;
-    const room = disk && Math.max(disk.segmentBytes, disk.sizeBytes * quotaShare - stateBytes());
+    const { recentBytes, diskBudget: disk, hasPeers, stateBytes, indexWithin } = this.#deps;
+    const share = hasPeers() ? quotaShare : 0;
+    const room = disk && Math.max(disk.segmentBytes, disk.sizeBytes * share - stateBytes());
     return indexWithin(Math.min(recentBytes, room ?? recentBytes)) - 1;
   }
 

@@ -11,7 +11,7 @@ const mib = 2 ** 20;
 const two = 2n as MemberId;
 
 /** A leader with one follower. Every entry is one byte long. */
-function leader(diskBytes?: number) {
+function leader(diskBytes?: number, catchupEntries = 10) {
   const world = {
     nowMs: 0,
     last: 0,
@@ -43,7 +43,7 @@ function leader(diskBytes?: number) {
     recentBytes: 64 * mib,
     stateBytes: () => world.stateBytes,
     freeBytes: () => Promise.resolve(world.free),
-    catchupEntries: 10,
+    catchupEntries,
     diskBudget: diskBudgetOf(diskBytes ?? 0),
   });
   const snapshotAt = (at: number) => {
@@ -207,4 +207,10 @@ test("on a small disk the recent log gives way to the state, down to one segment
     return (world.last - 1 - kept.recentFrom()) / mib;
   });
   assert.deepEqual(keptMiB, [64, 64, 32, 8, 8]);
+});
+
+test("on a small disk the cut of a lone member leaves one segment at most", () => {
+  const { world, kept } = leader(1024 * mib, Number.POSITIVE_INFINITY);
+  Object.assign(world, { last: 1000 * mib, stateBytes: 0, hasPeers: false });
+  assert.equal(world.last - 1 - kept.catchupFrom(world.last), 8 * mib);
 });
