@@ -67,6 +67,7 @@ test("a location with a server in place of a bucket is refused with the right fo
   for (const [url, message] of [
     ["s3://minio:9000/bucket", /s3:\/\/BUCKET.* --s3-endpoint=https:\/\/minio:9000/],
     ["s3://[::1]:9000/bucket", /--s3-endpoint=https:\/\/\[::1\]:9000/],
+    ["s3://192.0.2.1/bucket", /s3:\/\/BUCKET\/FOLDER.* --s3-endpoint=https:\/\/192\.0\.2\.1,/],
     ["gs://fake:4443/bucket", /gs:\/\/BUCKET.* --gcs-endpoint=https:\/\/fake:4443/],
     ["azure://c@azurite:10000/x", /CONTAINER@ACCOUNT.* --azure-endpoint=https:\/\/azurite:10000/],
     ["s3://bucket.s3.amazonaws.com/x", /write s3:\/\/BUCKET(?!.*endpoint)/],

@@ -28,7 +28,7 @@ export async function contentsBefore(
     if (code === "BucketMissing") return noContents;
     if (options.lineage === unknownLineage) {
       const advice =
-        "Without the right to list the storage, set --lineage to a name for this cluster.";
+        "If only the right to list the storage is missing, set --lineage to a name for this cluster.";
       throw isRefusedListing(error) ? new BackupError(code, `${problem} ${advice}`) : error;
     }
     job.logger.warn("cannot list the earlier backups; only its time will order this one", {

@@ -1,5 +1,6 @@
 /** The kinds of storage. Every choice between them is made here (src/backup/storage/DESIGN.md#kinds-of-storage). */
 
+import { isIPv4 } from "node:net";
 import { quoted } from "../../lib/text/quoted.ts";
 import { slipInUrl } from "../../lib/text/typing-slips.ts";
 import type { Logger } from "../../ports/index.ts";
@@ -111,7 +112,7 @@ export function parseStorageUri(
   }
   const kind = all.find((it) => it.scheme === scheme?.toLowerCase());
   if (kind === undefined) return undefined;
-  if (/:\d+$/.test(authority) || isCloudHost(authority)) {
+  if (/:\d+$/.test(authority) || isIPv4(authority) || isCloudHost(authority)) {
     throw invalidFlags(
       `${quoted(uri)} has a server's address in it; write ${kind.uriForm}${endpointAdvice(kind, authority)}`,
     );

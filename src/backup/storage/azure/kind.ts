@@ -21,7 +21,7 @@ type PluginFlag = `azure-${"endpoint" | "inherit-from-azure-ad" | "credentials" 
 export const azure: StorageKind<"azure", AzureFields, AzureOptions, Flag, PluginFlag> = {
   field: "azure",
   scheme: "azure",
-  uriForm: "azure://CONTAINER@ACCOUNT/...",
+  uriForm: "azure://CONTAINER@ACCOUNT/FOLDER",
   describe: (azure, mounts) => ({
     uri: below(`azure://${azure.container}@${azure.storageAccount}`, azure.prefix),
     args: [

@@ -11,7 +11,7 @@ const flags = {
 export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions, keyof typeof flags> = {
   field: "pvc",
   scheme: "pvc",
-  uriForm: "pvc://CLAIM/...",
+  uriForm: "pvc://CLAIM/FOLDER",
   describe({ claimName, subPath }, mounts) {
     const uri = below(`pvc://${claimName}`, subPath);
     const args = [`--directory=${below(mounts.claim, subPath)}`, `--directory-uri=${uri}`] as const;

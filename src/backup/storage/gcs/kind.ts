@@ -20,7 +20,7 @@ type PluginFlag = `gcs-${"endpoint" | "gke-environment" | "credentials" | "ca"}`
 export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = {
   field: "gcs",
   scheme: "gs",
-  uriForm: "gs://BUCKET/...",
+  uriForm: "gs://BUCKET/FOLDER",
   describe: (gcs, mounts) => ({
     uri: below(`gs://${gcs.bucket}`, gcs.prefix),
     args: [

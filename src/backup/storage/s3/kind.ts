@@ -25,7 +25,7 @@ const archiveClasses = ["GLACIER", "DEEP_ARCHIVE"];
 export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
   field: "s3",
   scheme: "s3",
-  uriForm: "s3://BUCKET/...",
+  uriForm: "s3://BUCKET/FOLDER",
   describe: (s3, mounts) => ({
     uri: below(`s3://${s3.bucket}`, s3.prefix),
     args: [
