@@ -43,6 +43,10 @@ async function hasNoData(disk: Disk, folders: Folders): Promise<boolean> {
 export function startFailureText(caught: unknown, { dataDir, walDir = dataDir }: Folders): string {
   const error: NodeJS.ErrnoException = errorOf(caught);
   const { code, path, message } = error;
+  // RocksDB's errors have no code.
+  if (/^While lock file: .*: Resource temporarily unavailable$/.test(message)) {
+    return `another process uses ${dataDir}; stop it first, or give this member its own --data-dir (${message})`;
+  }
   if (code !== "EACCES" || path === undefined) return message;
   const isOfData = [dataDir, walDir].some((it) => !relative(it, path).startsWith(".."));
   return isOfData ? withAdvice(error) : message;

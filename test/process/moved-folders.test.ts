@@ -124,6 +124,17 @@ test("a moved member installs a snapshot into its own folder", async (t) => {
   assert.equal(await keyCount(behind), 100);
 });
 
+test("a second member on the directory of a running one is refused with the cause", async (t) => {
+  const { member: first } = await membersOf(t, 1);
+  const { member: second } = await membersOf(t, 1);
+  await started(first);
+  second.start({ flags: [`--data-dir=${first.dataDir}`] });
+  await logged(second, `another process uses ${first.dataDir};`);
+  assert.equal(await second.ended(), 1);
+  await put(first, "a", 30);
+  assert.equal(await keyCount(first), 30);
+});
+
 test("a second member may use the paths of a moved one, but not its log", async (t) => {
   const { folder, member: first } = await membersOf(t, 1);
   const { member: second } = await membersOf(t, 1);
