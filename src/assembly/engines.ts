@@ -2,13 +2,13 @@
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createDisk, flushLogs, type HeldFolders } from "../io/index.ts";
+import { createDisk, type HeldFolders } from "../io/index.ts";
 import { messageOf } from "../lib/caught.ts";
 import type { Engine, Logger, SpaceReserve } from "../ports/index.ts";
 import { suggestsEngineDamage } from "../server/index.ts";
 import { cloneRocksEngine, mergeRocksEngine, openRocksEngine } from "../storage/backend/index.ts";
 import { indexPathOf } from "../storage/snapshot/index.ts";
-import { loadKoffi } from "./koffi.ts";
+import { exitAtOnce } from "./exit.ts";
 import { rowGarbageCounter } from "./row-garbage.ts";
 
 interface EnginesOptions {
@@ -29,12 +29,7 @@ const warningPauseMs = 10_000;
 /** This empty file in an engine's folder tells the next start to check every table. */
 const suspectPathOf = (dir: string): string => join(dir, "quoin-suspect");
 
-/** An ordinary exit joins all threads, and so would wait for a merge. Ending one is as safe as a crash. */
-export function exitAtOnce(code: number): void {
-  flushLogs();
-  loadKoffi().load(null).func("void _exit(int code)")(code);
-}
-
+/** An ordinary exit would wait for the merge. Ending one is as safe as a crash. */
 export function exitDespite(merge: Promise<void>): void {
   const forget = (): void => void process.off("exit", exitAtOnce);
   process.once("exit", exitAtOnce);

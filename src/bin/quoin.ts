@@ -3,6 +3,7 @@
 
 import { enableCompileCache } from "node:module";
 import { basename, dirname, join } from "node:path";
+import { exitDespiteLookups } from "../assembly/exit.ts";
 import type { Command, Program } from "../cli/index.ts";
 import { oldLibraryText } from "../lib/old-library.ts";
 import { quoinVersion } from "../lib/version.ts";
@@ -160,6 +161,7 @@ async function run(): Promise<number> {
   const load = Object.hasOwn(programs, name) ? programs[name]?.load : undefined;
   if (load === undefined) return await runFront(process.argv.slice(2));
   keepHangupIgnored();
+  exitDespiteLookups();
   cacheCompiledCode();
   // Some commands load the storage engine only when they need it.
   return await load()

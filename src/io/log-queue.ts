@@ -20,7 +20,7 @@ let mustNotBlock = false;
 /** From now on, lines go through the thread pool. */
 export function logInBackground(): void {
   mustNotBlock = true;
-  process.once("exit", flushLogs);
+  process.prependOnceListener("exit", flushLogs);
 }
 
 /** Gives the waiting lines a moment to be written, so that `flushLogs` usually has nothing to wait for. */

@@ -1,9 +1,11 @@
 // The launcher of the bundled etcdctl. It is built as CommonJS, which starts faster than an ES module.
 
+import { exitDespiteLookups } from "../../src/assembly/exit.ts";
 import { keepHangupIgnored } from "../../src/bin/hangup.ts";
 import { loadEtcdctl } from "./program.ts";
 
 keepHangupIgnored();
+exitDespiteLookups();
 const snapshotWork = async () =>
   (await import("../../src/assembly/offline/snapshot-work.ts")).snapshotFileWork();
 

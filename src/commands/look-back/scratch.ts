@@ -11,7 +11,7 @@ const folderStart = `quoin-undo-${hostname()}-`;
 
 /** Runs `action` when it is disposed, or when the process exits before that. */
 export function atLatestOnExit(action: () => void): Disposable {
-  process.once("exit", action);
+  process.prependOnceListener("exit", action);
   return {
     [Symbol.dispose]() {
       process.off("exit", action);

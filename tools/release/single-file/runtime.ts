@@ -2,6 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { getRawAsset } from "node:sea";
+import { exitDespiteLookups } from "../../../src/assembly/exit.ts";
 import { keepHangupIgnored } from "../../../src/bin/hangup.ts";
 
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
@@ -17,6 +18,7 @@ export function start(main: Main): void {
     else env[name] = callers;
   }
   keepHangupIgnored();
+  exitDespiteLookups();
   void main(process.argv.slice(2), env).then((code) => process.exit(code));
 }
 
