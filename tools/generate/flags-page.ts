@@ -67,7 +67,7 @@ export function flagsPage(): string {
     table(["Gate", "Default", "Description"], gates),
     "## Configuration file",
     "The file of `--config-file` is YAML or JSON. Its keys are flag names without the leading dashes, in any letter case. A duration without a unit is in nanoseconds. An item of a list may contain commas. Each key that Quoin does not read is named in a warning. As in etcd, allowed names have no effect on a port that asks for no certificate.",
-    "As in etcd, a repeated key or section replaces the earlier one whole, and only the first YAML document is read. Each key that is dropped in this way is named in a warning. The start stops if the dropped key would have kept someone out: it demands TLS or client certificates, names another CA or revocation list, or allows fewer names, hosts, origins, ciphers or TLS versions.",
+    "As in etcd, a repeated key or section replaces the earlier one whole, and only the first YAML document is read. Each key that is dropped in this way is named in a warning. The start stops if the dropped key would have kept someone out: it demands TLS or client certificates, names another CA or revocation list, listens on loopback or on one address where the member would listen more widely, or allows fewer names, hosts, origins, ciphers or TLS versions.",
     "These keys of etcd work too. A dot stands for one level of nesting. They override a key with the flag's name, but overriding a restriction of access stops the start.",
     table(["Key", "Flag"], Object.entries(fileKeys).map(keyRow)),
     "These keys restrict access, and Quoin does not read them. So a value stops the start.",

@@ -12,16 +12,35 @@ const admitsOthers: IsLooser = (dropped, kept) =>
 
 const hasTls = (url: string): boolean => /^(https|unixs):/i.test(url);
 
-/** The defaults have no TLS. */
-const losesTls: IsLooser = (dropped, kept) =>
-  dropped.every(hasTls) && (kept.length === 0 || !kept.every(hasTls));
+/** Who reaches a listener: this machine (0), the network of one address (1), or every network (2). */
+function reachOf(url: string): number {
+  if (/^unixs?:|\/\/(localhost|127\.[\d.]+|\[::1\]):/i.test(url)) return 0;
+  return /\/\/(0\.0\.0\.0|\[::\])?:/.test(url) ? 2 : 1;
+}
+
+const isAsOpen = (url: string, other: string): boolean =>
+  reachOf(url) >= reachOf(other) && (!hasTls(url) || hasTls(other));
+
+/** Whether some listener is more open than each dropped one. Without a value, the flag's default listens. */
+const listensWider =
+  ({ initial }: ServerFlag): IsLooser =>
+  (dropped, kept) =>
+    (kept.length > 0 ? kept : [initial]).some(
+      (url) => url !== "" && !dropped.some((it) => isAsOpen(it, url)),
+    );
+
+const listeners = [
+  flags.listenClientUrls,
+  flags.listenClientHttpUrls,
+  flags.listenPeerUrls,
+  flags.listenMetricsUrls,
+];
 
 const allowLists = [...restrictions, flags.cors, flags.hostWhitelist, flags.tls.cipherSuites];
 
 const rules: ReadonlyMap<ServerFlag, IsLooser> = new Map<ServerFlag, IsLooser>([
   ...allowLists.map((spec) => [spec, admitsOthers] as const),
-  [flags.listenClientUrls, losesTls],
-  [flags.listenPeerUrls, losesTls],
+  ...listeners.map((spec) => [spec, listensWider(spec)] as const),
   [flags.tls.minVersion, ([dropped], [kept]) => dropped === "TLS1.3" && kept !== dropped],
 ]);
 

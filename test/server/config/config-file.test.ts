@@ -221,6 +221,17 @@ test("a dropped key stops the start only if access is looser without it", () => 
     assert.match(refusal(`${looser}\n---\n${stricter}`), stops);
     assert.match(refusal(`name: a\n---\n${stricter}`), stops);
   }
+  for (const key of ["client", "client-http", "peer", "metrics"].map((it) => `listen-${it}-urls`)) {
+    for (const [narrower, wider] of [
+      ["http://localhost:1", "http://10.0.0.1:1"],
+      ["unix://socket:1", "http://[::]:1"],
+      ["https://10.0.0.1:1", "https://0.0.0.0:1"],
+      ["https://10.0.0.1:1,http://127.0.0.1:1", "http://10.0.0.1:1"],
+    ]) {
+      const text = `${key}: ${narrower}\n${key}: ${wider}`;
+      assert.match(refusal(text), new RegExp(`${key} restricts access`), text);
+    }
+  }
   assert.match(refusal("trusted-ca-file: /a\ntrusted-ca-file: /b"), /trusted-ca-file restricts/);
   for (const lines of [
     [strict, strict],
@@ -230,7 +241,10 @@ test("a dropped key stops the start only if access is looser without it", () => 
     [section("allowed-cn: [a, b]"), section("allowed-cn: [a]")],
     ["host-whitelist: '*'", "host-whitelist: a"],
     ["tls-min-version: TLS1.2", "tls-min-version: TLS1.3"],
-    [urls("http://127.0.0.1:1"), urls("http://0.0.0.0:1")],
+    [urls("http://0.0.0.0:1"), urls("http://127.0.0.1:1")],
+    [urls("http://10.0.0.1:1"), urls("https://10.0.0.2:2,http://localhost:1")],
+    [urls("http://10.0.0.1:1"), urls("")],
+    ["listen-metrics-urls: https://127.0.0.1:1", "listen-metrics-urls:"],
   ]) {
     assert.notDeepEqual(warnings(...lines), []);
   }
