@@ -197,7 +197,11 @@ describe("the first row", { skip }, () => {
     await untilHealthy();
     assert.deepEqual(await withOperator().choices(), [["default"], ["orders"]]);
     assert.deepEqual(await standalone().choices(), [["prod"], ["orders"]]);
-    const unknown = { Available: ["gray Unknown"], Members: [], Problems: ["gray Unknown"] };
+    const unknown = {
+      Available: ["gray Unknown"],
+      Members: ["All: gray Unknown"],
+      Problems: ["gray Unknown"],
+    };
     assert.deepEqual(await standalone("other").firstRow(), unknown);
     assert.deepEqual(await withOperator("other").firstRow(), { ...unknown, ...unknownLoss });
   });

@@ -34,6 +34,9 @@ const isAtRest = restStates.map(([, , condition]) => condition).join(" or ");
 const available = (...states: State[]): Panel =>
   stat("Available", "Whether the cluster serves its clients.", firstState("", states));
 
+/** Names the only line of a cluster without series. Grafana would otherwise draw none. */
+const anyMember = withLabel("vector(1)", "pod", "All");
+
 const memberStates = timeline(
   "Members",
   "Down: Prometheus gets no answer. Unknown: it no longer asks, as after a pod was deleted.",
@@ -44,7 +47,7 @@ const memberStates = timeline(
     ["Learner", "blue", `${member("etcd_server_is_learner")} == 1`],
     ["Leader", "dark-green", `${member("etcd_server_is_leader")} == 1`],
     ["Follower", "green", `${hasLeader} == 1`],
-    [unknown.text, unknown.color, `last_over_time(${up}[1h])`],
+    [unknown.text, unknown.color, `last_over_time(${up}[1h]) or on () ${anyMember}`],
   ]),
 );
 
