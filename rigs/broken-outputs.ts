@@ -45,7 +45,12 @@ export function start(
     detached: true,
   });
   t.after(() => {
-    if (statusOf(child) === undefined) process.kill(-(child.pid as number), "SIGKILL");
+    try {
+      if (statusOf(child) === undefined) process.kill(-(child.pid as number), "SIGKILL");
+    } catch (error) {
+      // The command may end together with its server, and its status is set a moment later.
+      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    }
   });
   closeSync(output);
   return child;

@@ -120,13 +120,21 @@ test(`watch --interactive ${rule}`, { skip }, async (t) => {
   }
 });
 
-for (const command of ["watch --forever", "cluster-health --forever"]) {
-  test(`v2's ${command} ${rule}`, needsEtcd35, async (t) => {
+/** Each gives a command line that prints without further events. `after` leads to a new key and a new directory. */
+const streamingV2: Readonly<Record<string, (after: string) => string[]>> = {
+  "watch --forever": (after) => ["watch", "--forever", after, "/k"],
+  // It prints only that it ignores a directory.
+  "exec-watch": (after) => ["exec-watch", after, "/d", "--", "true"],
+  "cluster-health --forever": () => ["cluster-health", "--forever"],
+};
+
+for (const [name, wordsOf] of Object.entries(streamingV2)) {
+  test(`v2's ${name} ${rule}`, needsEtcd35, async (t) => {
     const [member] = await startCluster(t, etcd35);
     using client = member.client();
     const index = await put(member, "/k?value=1");
-    const words = command.split(" ");
-    if (command.includes("watch")) words.push(`--after-index=${index - 1}`, "/k");
+    await put(member, "/d?dir=true");
+    const words = wordsOf(`--after-index=${index - 1}`);
     for (const [owner, file] of [
       ["etcd", realEtcdctl],
       ["quoin", ours("etcdctl")[0]],
