@@ -7,6 +7,8 @@ export type RepairName =
   | "RunPod"
   /** Fix what a Job's error names, which is usually the storage. */
   | "FixJob"
+  /** Correct the last change of the spec, or take it back. Only the user knows the earlier spec. */
+  | "CorrectSpec"
   | "DeleteStatefulSet"
   /** Delete the seed's volume and its StatefulSet. */
   | "DeleteSeed"

@@ -17,6 +17,9 @@ test("the status leads out of two faults during an operation", async () => {
   for (let seed = 1; seed <= 200; seed++) await playSeed(seed);
 });
 
+test("a change that blocks a recovery is taken back, also during a switch of TLS", () =>
+  playSeed(1700000695));
+
 test("the recovery of an empty disk is not offered again and again", () =>
   play("an empty disk", "scaling up", async (trial) => {
     for (const fault of ["the edit is reverted", "all volumes but one are lost"]) {

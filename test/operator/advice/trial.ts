@@ -105,7 +105,7 @@ export const faults: Readonly<Record<string, (site: PairSite, trial: Trial) => v
 export class Trial {
   readonly pair = new Pair();
   readonly #operation: Operation;
-  readonly #user = new User(this.pair);
+  readonly #user = new User(this.pair, () => this.revert());
   readonly sides: readonly Side[];
   mayLoseWrites: boolean;
   /** All that a client has had acknowledged. */

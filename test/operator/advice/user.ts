@@ -35,13 +35,17 @@ function merged(target: unknown, patch: unknown): unknown {
 
 export class User {
   readonly #pair: Pair;
+  readonly #takeBack: () => void;
+  #hasTakenBack = false;
   /** What the status has said would be lost, for the steps taken so far. */
   readonly accepted: string[] = [];
   /** The user has let one side serve in spite of the other. */
   hasOverruled = false;
 
-  constructor(pair: Pair) {
+  /** `takeBack` applies the spec from before the operation. */
+  constructor(pair: Pair, takeBack = (): void => assert.fail("no change to take back")) {
     this.#pair = pair;
+    this.#takeBack = takeBack;
   }
 
   /** Leaves out repairs of what works, edits that are made, and the promotion of what is no standby. */
@@ -75,6 +79,7 @@ export class User {
         promote === "Force";
       return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
     }
+    if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack;
     if (remedy.repair === "RunPod") return site.podsMax === 0;
     if (remedy.repair !== "FixJob" || site.bucket.isDown) return true;
     // The user removes only an obstacle that the status names.
@@ -95,7 +100,10 @@ export class User {
     else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
     else if (remedy.repair === "FixJob" && site.bucket.isDown) site.bucket.isDown = false;
     else if (remedy.repair === "FixJob") site.podObstacle = undefined;
-    else {
+    else if (remedy.repair === "CorrectSpec") {
+      this.#hasTakenBack = true;
+      this.#takeBack();
+    } else {
       assert.equal(remedy.repair, "DeleteStatefulSet");
       const name = remedy.text.split(" ").at(-1) ?? "";
       site.act({

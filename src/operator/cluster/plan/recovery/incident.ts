@@ -147,7 +147,7 @@ function stoppedByHand(facts: Facts): string | undefined {
  * A change of the spec with which a member did not start blocks a recovery, because the survivor
  * would start with the same pod template.
  */
-function unprovenTemplate(facts: Facts): string | undefined {
+function unprovenTemplate(facts: Facts): Advice | undefined {
   const runs = facts.members.some(
     (it) => it.probe !== undefined && it.pod?.digest === facts.templateDigest,
   );

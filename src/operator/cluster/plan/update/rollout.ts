@@ -6,7 +6,13 @@
  * member's `probe` is its answer to the Status call.
  */
 
-import type { FailedTemplate, Problem } from "../../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  type FailedTemplate,
+  type Problem,
+  repairRemedy,
+} from "../../../types/index.ts";
 import {
   graceSeconds,
   graceSecondsDefault,
@@ -106,10 +112,11 @@ export function failedTemplate(facts: Facts): FailedTemplate | undefined {
 }
 
 /** What to do about a failed template; undefined when none has failed. */
-export function failedTemplateAdvice(facts: Facts): string | undefined {
+export function failedTemplateAdvice(facts: Facts): Advice | undefined {
   const failed = failedTemplate(facts);
   if (failed === undefined) return undefined;
-  return `${failed.member} did not start with the changed spec (${failed.message}): correct the change or take it back`;
+  const correct = repairRemedy("CorrectSpec", "correct the change or take it back");
+  return advise`${failed.member} did not start with the changed spec (${failed.message}): ${correct}`;
 }
 
 /**
@@ -121,8 +128,8 @@ export function failedTemplateProblem(facts: Facts): Problem<"TemplateFailed"> |
     facts.voterCount || (facts.status.members ?? []).filter((it) => !it.learner).length;
   const advice = voters <= 2 ? failedTemplateAdvice(facts) : undefined;
   if (advice === undefined) return undefined;
-  const message = `${advice}; no other member restarts for it, since another failure would stop all writes. If the cause has passed, any change of spec.pod.annotations tries again`;
-  return { reason: "TemplateFailed", message };
+  const whole = advise`${advice}; no other member restarts for it, since another failure would stop all writes. If the cause has passed, any change of spec.pod.annotations tries again`;
+  return { reason: "TemplateFailed", ...whole };
 }
 
 /**
