@@ -9,7 +9,7 @@
 import { timeText } from "../../../runtime/index.ts";
 import { advise, editRemedy, type Problem, repairRemedy } from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
-import { areOthersHealthy, type Facts, isHealthy } from "../facts/facts.ts";
+import { areOthersHealthy, type Facts, hasQuorum, isHealthy } from "../facts/facts.ts";
 import { graceMs, keptVolumesMax, type Loss, lossOf } from "../facts/loss.ts";
 import type { Diagnosis } from "../types.ts";
 import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
@@ -140,14 +140,18 @@ function outlook(facts: Facts, since: string): string {
 function unschedulableVoter(facts: Facts): Problem | undefined {
   const member = facts.voters.find((it) => it.pod?.unschedulable);
   if (member?.volume === undefined || surplus(facts).includes(member)) return undefined;
+  const replace = `delete its volume (kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}) to have the member replaced`;
   if (failedTemplate(facts)?.member === member.name) {
-    // A replacement would get the same template and find no node either.
+    // A replacement would get the same template and find no node either, unless the obstacle is
+    // the zone of this member's volume.
     const free = repairRemedy("RunPod", "free resources on its node to fit spec.resources");
-    const advice = advise`${failedTemplateAdvice(facts)}, or ${free}; ${facts.healthyVoters} of ${facts.voterCount} members serve`;
+    const mayMove = hasQuorum(facts) && member.pod?.stuck?.includes("topology spread");
+    const move = mayMove ? `. If its volume is in a zone that the spread forbids, ${replace}` : "";
+    const advice = advise`${failedTemplateAdvice(facts)}, or ${free}${move}; ${facts.healthyVoters} of ${facts.voterCount} members serve`;
     return { reason: "MemberPending", ...advice };
   }
   const freeCapacity = repairRemedy("RunPod", "uncordon its node or make room on it");
-  const advice = advise`${member.name} waits for a node (${member.pod?.stuck}). To bring it back with its data, ${freeCapacity}. If the node is gone for good, delete its volume (kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}) to have the member replaced. ${facts.healthyVoters} of ${facts.voterCount} members serve`;
+  const advice = advise`${member.name} waits for a node (${member.pod?.stuck}). To bring it back with its data, ${freeCapacity}. If the node is gone for good, ${replace}. ${facts.healthyVoters} of ${facts.voterCount} members serve`;
   return { reason: "MemberPending", ...advice };
 }
 
