@@ -36,6 +36,35 @@ async function promoteDuringRestore(pair: Pair, knowsEpochs: boolean): Promise<v
   await pair.assertServedBy(b);
 }
 
+test("an abandoned forced side overtakes a later restore, whose writes stay until a consent", async () => {
+  for (const isDeleted of [false, true]) {
+    const pair = await started();
+    pair.site(b).isCutOff = true;
+    await promote(pair);
+    pair.sync(a);
+    restoreInPlace(pair.site(a));
+    await pair.wait(60);
+    const { writes } = pair.site(a).data;
+    pair.site(b).isCutOff = false;
+    await pair.wait(60);
+    await pair.wait(60);
+    const { all } = await pair.bucket.epochs();
+    assert.deepEqual([all.map(({ side }) => side), serving(pair)], [[a, a, b], sides]);
+    assert.match(pair.site(a).says("Degraded"), /TurnLost.*the writes that ns\/b lacks/);
+    if (isDeleted) {
+      pair.delete(a);
+      pair.apply(a, manifest(a));
+      await pair.wait(60);
+      assert.match(pair.site(a).says("Degraded"), /SidesDiverged/);
+    }
+    pair.consent(a, pair.advised(a, "force"));
+    await pair.wait(60);
+    await pair.wait(60);
+    assert.deepEqual(serving(pair), [a]);
+    assert.ok(pair.site(a).data.writes.startsWith(writes));
+  }
+});
+
 test("a restore that a promotion has overtaken becomes the standby, but serves without claims", async () => {
   await promoteDuringRestore(await started(), true);
   await assert.rejects(promoteDuringRestore(await started(1, false), false), /other side's epoch/);
