@@ -180,3 +180,24 @@ test("RocksDB's diagnostic logs do not grow with flushes or with starts", async 
   }
   assert.equal(fs.readdirSync(dir).filter((name) => name.startsWith("LOG")).length, 2);
 });
+
+test("a second get reads large rows from their table again, and small rows from the block cache", async (t) => {
+  const readBytes = (): number =>
+    Number(/rchar: (\d+)/.exec(fs.readFileSync("/proc/self/io", "utf8"))?.[1]);
+  const isReadAgain = async (valueBytes: number): Promise<boolean> => {
+    const { engine } = await rocks(t);
+    const rows = Array.from({ length: 50 }, (_, i) => put(`key ${i}`, "v".repeat(valueBytes)));
+    const keys = rows.map(({ key }) => key);
+    await engine.write(rows);
+    await engine.flush();
+    await engine.getMany(keys.slice(0, 1));
+    await engine.getMany(keys);
+    const before = readBytes();
+    await engine.getMany(keys);
+    const bytes = readBytes() - before;
+    await engine.close();
+    return bytes >= rows.length * valueBytes;
+  };
+  assert.equal(await isReadAgain(4096), true);
+  assert.equal(await isReadAgain(200), false);
+});
