@@ -181,7 +181,7 @@ test("RocksDB's diagnostic logs do not grow with flushes or with starts", async 
   assert.equal(fs.readdirSync(dir).filter((name) => name.startsWith("LOG")).length, 2);
 });
 
-test("a second get reads large rows from their table again, and small rows from the block cache", async (t) => {
+test("a repeated get reads large rows from their table again, and small rows from the block cache", async (t) => {
   const readBytes = (): number =>
     Number(/rchar: (\d+)/.exec(fs.readFileSync("/proc/self/io", "utf8"))?.[1]);
   const isReadAgain = async (valueBytes: number): Promise<boolean> => {
@@ -190,7 +190,8 @@ test("a second get reads large rows from their table again, and small rows from 
     const keys = rows.map(({ key }) => key);
     await engine.write(rows);
     await engine.flush();
-    await engine.getMany(keys.slice(0, 1));
+    // The first get tells the size of the rows.
+    await engine.getMany(keys);
     await engine.getMany(keys);
     const before = readBytes();
     await engine.getMany(keys);
