@@ -38,7 +38,7 @@ test("both pages name only paths and npm scripts that exist", () => {
 });
 
 test("the picture and the table have every folder, and imports point down in the picture", () => {
-  const picture = architecture.blocks.find(({ heading }) => heading === "Folders")?.text ?? "";
+  const picture = architecture.blocks.find(({ heading }) => heading === "Layers")?.text ?? "";
   const rows = picture.split("\n").map((line) => captures(line, /(\w+)/g));
   const folders = readdirSync(join(root, "src")).filter((name) => !name.includes("."));
   assert.deepEqual(rows.flat().sort(), folders.sort());
