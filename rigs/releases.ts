@@ -8,7 +8,7 @@ export const releases = [
   "b97a5628",
 ] as const;
 
-/** It writes format 1 of everything (docs/upgrade.md). */
+/** It writes format 1 of everything (docs/versions.md#stored-formats). */
 export const firstRelease: string = releases[0];
 export const latestRelease: string = releases.at(-1)!;
 
