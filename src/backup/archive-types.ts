@@ -1,11 +1,6 @@
 /**
  * What the archive's programs report to the operator. All times are RFC 3339.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A proof replays the log from one base to a
- * later one, and compares the result with that later base. In a handover, a source cluster closes
- * to its clients, so that its standby takes over without losing a write. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 /** The state that a restore asks for. With none of the first three, it is the newest archived one. */

@@ -1,10 +1,6 @@
 /**
  * The errors that end a Job.
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it. In a handover, a source cluster closes to its clients, so that its standby takes
- * over without losing a write. A pair is two clusters, its sides, that alternate as primary and
- * standby. More terms: src/backup/DESIGN.md#terms
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 export type BackupErrorCode =

@@ -1,8 +1,6 @@
 /**
  * Builds, parses and validates the keys of stored objects.
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { createHash, randomBytes } from "node:crypto";

@@ -1,12 +1,6 @@
 /**
  * The options of the commands of `quoin backup`. `flags/` reads them from a command line.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A
- * history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base is
- * a backup on which a history's log can be replayed. A pair is two clusters, its sides, that
- * alternate as primary and standby. An epoch is a numbered period in which one set of members may
- * serve. The members claim it by writing an object to the storage. More terms:
- * src/backup/DESIGN.md#terms
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import type { ArchiveTarget } from "./archive-types.ts";

@@ -1,9 +1,4 @@
-/**
- * Keeps a command from creating a folder that nobody meant, such as `./~/backups`.
- *
- * A slip is a sign that a value was garbled on its way here, such as quotes that no shell has
- * removed.
- */
+/** Keeps a command from creating a folder that nobody meant, such as `./~/backups`. */
 
 import { existsSync } from "node:fs";
 import { quoted } from "../lib/text/quoted.ts";

@@ -1,11 +1,4 @@
-/**
- * Checks a base against the stored log (src/backup/archive/DESIGN.md#identity).
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A hold is a member's record that it keeps
- * its log for a history until the archiver has stored that log. A mark gives the range of time in
- * which a member applied some consecutive entries. More terms: src/backup/archive/DESIGN.md#terms
- */
+/** Checks a base against the stored log (src/backup/archive/DESIGN.md#identity). */
 
 import { utcText } from "../../lib/text/moment.ts";
 import type { quoinpb } from "../../proto/index.ts";

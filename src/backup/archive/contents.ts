@@ -1,10 +1,6 @@
 /**
  * Works out from a storage's objects which histories a cluster has, and what they can restore.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed. A rejection is a stored record that a segment is damaged, or that a backup
- * belongs to another log. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

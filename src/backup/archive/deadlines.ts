@@ -1,8 +1,6 @@
 /**
  * Finds out whether a history still grows. It compares no two clocks, so none has to be right.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { ArchivedHistory } from "./contents.ts";

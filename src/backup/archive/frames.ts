@@ -7,8 +7,7 @@
  * header is JSON. The body is compressed, then encrypted. Inside it are the header's sha256 and each LogBatch
  * with its length. Format 2 has the same bytes, and says that a replay must apply quotas.
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { createHash } from "node:crypto";

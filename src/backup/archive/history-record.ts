@@ -1,9 +1,6 @@
 /**
  * The record that begins a history.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A lineage is a label on a cluster's
- * backups, from `--lineage` or else from the cluster ID.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { quoinpb } from "../../proto/index.ts";

@@ -1,10 +1,5 @@
 /**
  * Reads an archive repeatedly, at a cost that does not grow with its age (DESIGN.md#reading-again).
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A rejection is a stored record that a
- * segment is damaged, or that a backup belongs to another log. More terms:
- * src/backup/archive/DESIGN.md#terms
  */
 
 import { readCatalog } from "../catalog/catalog.ts";

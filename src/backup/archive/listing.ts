@@ -1,10 +1,6 @@
 /**
  * Lists an archive's objects, and sorts them by history.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A rejection is a stored record that a
- * segment is damaged, or that a backup belongs to another log. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { isSameObject } from "../catalog/record-cache.ts";

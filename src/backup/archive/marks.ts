@@ -1,7 +1,6 @@
 /**
  * Finds the entry that a time stands for. Does no I/O.
- *
- * A mark gives the range of time in which a member applied some consecutive entries.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { quoinpb } from "../../proto/index.ts";

@@ -1,9 +1,6 @@
 /**
  * Merges small segments, and deletes those that another one has made redundant. It needs no key.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A rejection is a stored record that a
- * segment is damaged, or that a backup belongs to another log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { isOf } from "../errors.ts";

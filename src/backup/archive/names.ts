@@ -11,11 +11,7 @@
  *
  * Numbers are decimal, and times are milliseconds since the epoch. Those that give the order have 16 digits.
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A proof replays the log from one base to a
- * later one, and compares the result with that later base. A rejection is a stored record that a
- * segment is damaged, or that a backup belongs to another log. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { randomBytes } from "node:crypto";

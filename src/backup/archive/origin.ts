@@ -1,10 +1,4 @@
-/**
- * What a new history or backup records about those before it (DESIGN.md#origin). Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed.
- */
+/** What a new history or backup records about those before it (DESIGN.md#origin). Does no I/O. */
 
 import { sequenceOf } from "../catalog/manifests.ts";
 import type { BackupOrigin, SeenEnd } from "../types.ts";

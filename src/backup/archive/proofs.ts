@@ -1,9 +1,6 @@
 /**
  * The results of replays from one base to a later one.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A proof replays the log from one base to a
- * later one, and compares the result with that later base.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { ProvenRange } from "../archive-types.ts";

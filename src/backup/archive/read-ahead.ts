@@ -1,8 +1,7 @@
 /**
  * Downloads the next segments while one is being replayed. Segments under an object lock cannot be
  * merged, so a day may have 8,640 small ones: one every 10 s.
- *
- * A segment is one stored object with a part of a cluster's archived Raft log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { Destination } from "../types.ts";

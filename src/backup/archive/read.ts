@@ -1,9 +1,6 @@
 /**
  * Reads a history's log.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A segment consists of frames, and a frame
- * of the batches of entries that a member has sent.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

@@ -1,9 +1,6 @@
 /**
  * Records that a segment is damaged, or that a backup is no base of a history that it names.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { baseName } from "../object-keys.ts";

@@ -1,7 +1,6 @@
 /**
  * Works out from segments' names which parts of a log are there. Does no I/O.
- *
- * A segment is one stored object with a part of a cluster's archived Raft log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { Segment, SegmentFacts } from "./names.ts";

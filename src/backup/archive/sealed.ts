@@ -2,9 +2,7 @@
  * Notes that record how far a history's log was encrypted for other recipients than its archiver's
  * present ones.
  * Such log is called "sealed", because a present recipient cannot open it.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * recipient is a public key for which the log is encrypted with age.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { encryptionShape } from "../catalog/shapes.ts";

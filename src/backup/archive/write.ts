@@ -1,9 +1,6 @@
 /**
  * Appends a segment to a history.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A mark gives the range of time in which a
- * member applied some consecutive entries.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,10 +1,10 @@
 /**
  * `quoin backup archive`: stores a cluster's log until it gets a signal.
  *
- * The reader follows a member's Raft log, and its writer stores that log as objects called
- * segments. The upkeep is the archiver's loop that takes bases, merges segments and expires old
- * log. A base is a backup on which the log can be replayed. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * The reader follows a member's Raft log, and its writer stores that log as segments. The upkeep
+ * runs beside them.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { once } from "node:events";

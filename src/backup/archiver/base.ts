@@ -1,9 +1,6 @@
 /**
  * Decides when a history needs another base, and takes one.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. The window is how far back the archive is
- * kept.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { spawn } from "node:child_process";

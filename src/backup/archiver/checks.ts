@@ -1,10 +1,6 @@
 /**
  * Compares what others have stored in the archiver's history with the members' log.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A hold is a member's record that it keeps
- * its log for a history until the archiver has stored that log. A rejection is a stored record that
- * a segment is damaged, or that a backup belongs to another log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { quoinpb } from "../../client/archive/index.ts";

@@ -1,9 +1,6 @@
 /**
  * Runs an archiver that was given no lineage.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. Its
- * ancestors are the lineages that the cluster was restored from. A history is one unbroken archived
- * Raft log of a cluster, like a timeline in PostgreSQL.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { isDeepStrictEqual } from "node:util";

@@ -1,9 +1,6 @@
 /**
  * Chooses the history that an archiver writes to, or begins one.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A hold
- * is a member's record that it keeps its log for a history until the archiver has stored that log.
- * More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

@@ -1,10 +1,11 @@
 /**
- * Makes the members keep the log of a history (a hold), and learns from their answers whether the
- * history continues.
+ * Makes the members keep the log of a history, and learns from their answers whether the history
+ * continues.
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. Keep is
- * the RPC that creates, renews or releases a hold. A member that "holds a history" has a hold for
- * it.
+ * Keep is the RPC that creates, renews or releases a hold. A member that "holds a history" has a
+ * hold for it.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { type quoinpb, refusalOf } from "../../client/archive/index.ts";

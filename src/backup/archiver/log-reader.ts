@@ -1,9 +1,7 @@
 /**
  * Reads the log from one member at a time (src/backup/archive/DESIGN.md#the-archiver).
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A hold
- * is a member's record that it keeps its log for a history until the archiver has stored that log.
- * A survey asks all members for their status. More terms: src/backup/archive/DESIGN.md#terms
+ * A survey asks all members for their status.
  */
 
 import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";

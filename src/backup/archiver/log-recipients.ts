@@ -1,10 +1,6 @@
 /**
  * Finds out whom one history's log is encrypted for. Segments' names do not show that.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed. A recipient is a public key for which the log is encrypted with age. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

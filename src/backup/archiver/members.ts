@@ -1,9 +1,6 @@
 /**
  * Finds the members of the archived cluster, and holds the connections to them.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A hold
- * is a member's record that it keeps its log for a history until the archiver has stored that log.
- * More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { isDeepStrictEqual } from "node:util";

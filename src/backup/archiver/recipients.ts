@@ -1,9 +1,6 @@
 /**
  * Finds the bases of a history that the archiver's present keys can restore. Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A recipient is a public key for which data
- * is encrypted with age.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { ArchiveBase, ArchivedHistory, SealedLog } from "../archive/index.ts";

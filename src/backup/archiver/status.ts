@@ -1,9 +1,6 @@
 /**
  * Builds the archiver's status, and logs it.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. The upkeep is the archiver's loop that
- * takes bases, merges segments and expires old log. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { Logger } from "../../ports/index.ts";

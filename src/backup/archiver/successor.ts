@@ -1,11 +1,7 @@
 /**
  * Checks for a standby that was promoted while the archived cluster was unreachable. That would be
  * a split brain.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A successor is a cluster that was made from this one's data, and to which the clients
- * may have moved. Each segment names a deadline for the next one, so that a reader can tell an idle
- * cluster from a stopped one.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { messageOf } from "../../lib/caught.ts";

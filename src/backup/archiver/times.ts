@@ -2,8 +2,7 @@
  * Widens a member's times into ranges that include every credible clock
  * (src/backup/archive/DESIGN.md#times).
  *
- * A mark gives the range of time in which a member applied some consecutive entries. A clock is
- * credible unless other clocks outvote it.
+ * A clock is credible unless other clocks outvote it.
  */
 
 import type { quoinpb } from "../../client/archive/index.ts";

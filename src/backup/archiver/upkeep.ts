@@ -1,10 +1,6 @@
 /**
  * Takes bases, merges segments and expires old ones, in a loop that never delays the archiving.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed. The window is how far back the archive is kept. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { messageOf } from "../../lib/caught.ts";

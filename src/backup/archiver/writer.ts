@@ -1,10 +1,6 @@
 /**
  * Gathers the batches of one history, and stores them as segments.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed. Each segment names a deadline for the next one, so that a reader can tell an
- * idle cluster from a stopped one. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { quoinpb } from "../../client/archive/index.ts";

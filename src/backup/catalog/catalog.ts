@@ -1,10 +1,6 @@
 /**
  * Works out from a storage's objects which backups it holds, and in what state.
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it. Its records are the manifest, the results of verifications, and the claims by which
- * a run says that it is storing, verifying or deleting the artifact. A hidden object was deleted,
- * but the storage still keeps a version of it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { isOf, isRefusedListing } from "../errors.ts";

@@ -1,8 +1,6 @@
 /**
  * What a manifest shows by itself: its order and its purpose. Does no I/O.
- *
- * A manifest is the JSON object that describes a backup. Its sequence is its writer's time, raised
- * above that of everything stored before.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import type { Manifest } from "../types.ts";

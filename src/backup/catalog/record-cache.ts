@@ -1,8 +1,6 @@
 /**
  * Keeps parsed records within a process, so that a listing is not followed by a read of each.
- *
- * A record is a small JSON object in the storage, such as a backup's manifest. A hidden object was
- * deleted, but the storage still keeps a version of it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import type { Destination, HiddenObject, StoredObject } from "../types.ts";

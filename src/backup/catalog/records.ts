@@ -1,10 +1,6 @@
 /**
  * Reads, validates and writes the small objects beside an artifact
  * (src/backup/DESIGN.md#written-once).
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it. A lineage is a label on a cluster's backups, from `--lineage` or else from the
- * cluster ID.
  */
 
 import { type BackupErrorCode, isOf } from "../errors.ts";

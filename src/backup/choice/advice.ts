@@ -1,9 +1,6 @@
 /**
  * The commands that a writer's warning offers. Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A drill is a copy that a user has restored as an exercise.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { shellWord } from "../../lib/text/printable.ts";

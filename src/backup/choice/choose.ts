@@ -1,10 +1,4 @@
-/**
- * Chooses the state that a restore takes (../graph/DESIGN.md#heads). Does no I/O.
- *
- * A state is a backup or an archived log (a history). A head is a backup, or the end of a log, that
- * nothing has superseded. A point is a target time, revision or log index. More terms:
- * src/backup/graph/DESIGN.md#terms
- */
+/** Chooses the state that a restore takes (../graph/DESIGN.md#heads). Does no I/O. */
 
 import type { ArchivedHistory } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";

@@ -1,10 +1,9 @@
 /**
  * Restores to the end of a log, and finds the log that this leaves out. Does no I/O.
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A stretch is a part of a history that has a
- * base and no hole, so it can be restored. `head` is the history that the restore takes. More
- * terms: src/backup/archive/DESIGN.md#terms
+ * `head` is the history that the restore takes.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

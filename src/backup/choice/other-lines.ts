@@ -2,10 +2,9 @@
  * Reports to a writer what else its name holds, besides the backup that a restore takes. Does no
  * I/O.
  *
- * The writer is the `save` or `copy` that has just stored a backup. A line is all backups and
- * archived logs that one cluster has stored under one name, with no restore or fork between them. A
- * name is the `<namespace>/<cluster>` under which a cluster stores. More terms:
- * src/backup/graph/DESIGN.md#terms
+ * The writer is the `save` or `copy` that has just stored a backup.
+ *
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import {

@@ -1,10 +1,7 @@
 /**
  * Finds newer data under other names, which a restore of the newest state would leave out. Does no
  * I/O.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A state is a backup or an
- * archived log (a history). A successor is a cluster that was made from this one's data, and to
- * which the clients may have moved. More terms: src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

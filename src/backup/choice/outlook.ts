@@ -2,10 +2,9 @@
  * Predicts what a plain restore would now do, so that a writer can warn long before a restore is
  * needed. Does no I/O.
  *
- * A plain restore is one that is given only the storage and the cluster's name. The writer is the
- * `save`, `copy` or archiver that has just stored. A state is a backup or an archived log (a
- * history). A line is all backups and archived logs that one cluster has stored under one name,
- * with no restore or fork between them. More terms: src/backup/graph/DESIGN.md#terms
+ * The writer is the `save`, `copy` or archiver that has just stored.
+ *
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { shellWord } from "../../lib/text/printable.ts";

@@ -1,10 +1,6 @@
 /**
  * What a target resolves to, and the messages for a target that does not resolve. Does no I/O.
- *
- * A target is the time, revision or log index that a restore asks for. A history is one unbroken
- * archived Raft log of a cluster, like a timeline in PostgreSQL. A base is a backup on which a
- * history's log can be replayed. A stretch is a part of a history that has a base and no hole, so
- * it can be restored.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,10 +1,6 @@
 /**
  * The messages about what a choice has passed over, or why there is no choice. Does no I/O.
- *
- * A head is a backup, or the end of a log, that nothing has superseded. A line is all backups and
- * archived logs that one cluster has stored under one name, with no restore or fork between them. A
- * lineage is only a label on backups, which several lines can share. More terms:
- * src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

@@ -1,10 +1,6 @@
 /**
  * Turns a restore's target into a base and a part of a log. Does no I/O.
- *
- * A point is a target time, revision or log index. A history is one unbroken archived Raft log of a
- * cluster, like a timeline in PostgreSQL. A base is a backup on which a history's log can be
- * replayed. A stretch is a part of a history that has a base and no hole, so it can be restored.
- * More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,10 +1,6 @@
 /**
  * Summarises an archive as the times that can be restored, and those that cannot. Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A stretch is a part of a history that has a
- * base and no hole, so it can be restored. A proof replays the log from one base to a later one,
- * and compares the result with that later base. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

@@ -1,8 +1,6 @@
 /**
  * Asks a member about its log, and changes nothing there.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A hold
- * is a member's record that it keeps its log for a history until the archiver has stored that log.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { ArchiveClient, type quoinpb, refusalOf } from "../../client/archive/index.ts";

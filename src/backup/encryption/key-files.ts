@@ -1,7 +1,6 @@
 /**
  * Reads and checks the keys of age that the flags name. No message shows a private key.
- *
- * age calls a public key a recipient, and a private key an identity.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { readFile } from "node:fs/promises";

@@ -1,8 +1,6 @@
 /**
  * Encrypts and decrypts with a Job's keys (src/backup/DESIGN.md#encryption). age is loaded only
  * when used.
- *
- * age calls a public key a recipient, and a private key an identity.
  */
 
 import { isDeepStrictEqual } from "node:util";

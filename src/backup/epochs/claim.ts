@@ -1,10 +1,4 @@
-/**
- * Claims a pair's next epoch (DESIGN.md#claims).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. A bump is a number that is added to the revision.
- */
+/** Claims a pair's next epoch (DESIGN.md#claims). */
 
 import { type EpochClaim, offerClaim, type PairStore } from "../archive/index.ts";
 import type { ClaimedEpoch } from "../archive-types.ts";

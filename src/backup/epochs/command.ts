@@ -1,10 +1,6 @@
 /**
  * `quoin backup claim`: claims or confirms an epoch for members that the operator runs
  * (DESIGN.md#claims).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. A consent is the user's explicit permission for a step that risks data.
  */
 
 import { BackupError } from "../errors.ts";

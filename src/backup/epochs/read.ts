@@ -1,10 +1,4 @@
-/**
- * Reads a pair's epochs (DESIGN.md).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. An outcome is the stored record of how a handover ended: taken or voided.
- */
+/** Reads a pair's epochs (DESIGN.md). */
 
 import {
   type ArchivePlace,

@@ -1,11 +1,4 @@
-/**
- * The claims of a pair's standby (DESIGN.md#claims).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. In a handover, a source cluster closes to its clients, so that its standby takes over
- * without losing a write.
- */
+/** The claims of a pair's standby (DESIGN.md#claims). */
 
 import { type PairStore, probeClaims } from "../archive/index.ts";
 import type { ClaimedEpoch } from "../archive-types.ts";

@@ -1,10 +1,7 @@
 /**
  * The archiver's poll of its pair's epochs (DESIGN.md#losing-an-epoch). It needs no member.
  *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. By this poll, a side learns that the other has taken over. Reports call an epoch a
- * "turn".
+ * By this poll, a side learns that the other has taken over. Reports call an epoch a "turn".
  */
 
 import { messageOf } from "../../lib/caught.ts";

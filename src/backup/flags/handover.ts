@@ -1,10 +1,6 @@
 /**
  * The flags of `hand-over`, of `reopen`, and of a pair's lookup and claim.
- *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. A pair is two clusters, its sides, that alternate as primary and standby. An
- * epoch is a numbered period in which one set of members may serve. The members claim it by writing
- * an object to the storage.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { quoted } from "../../lib/text/quoted.ts";

@@ -1,9 +1,4 @@
-/**
- * Turns a parsed command line of `quoin backup` into options.
- *
- * A slip is a sign that a value was garbled on its way here, such as quotes that no shell has
- * removed.
- */
+/** Turns a parsed command line of `quoin backup` into options. */
 
 import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";

@@ -1,8 +1,6 @@
 /**
  * Flags and variables that several commands have.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A pair
- * is two clusters, its sides, that alternate as primary and standby.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { pairVariables } from "../archive-types.ts";

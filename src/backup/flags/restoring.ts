@@ -1,8 +1,6 @@
 /**
  * The flags of the commands that create a member's data, and of a target in the log archive.
- *
- * A bump is a number that is added to the restored revision, so that no revision is used twice. A
- * history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { randomBytes } from "node:crypto";

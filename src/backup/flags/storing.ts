@@ -1,9 +1,9 @@
 /**
  * The flags of the commands that store something: save, archive and copy.
  *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A base
- * is a backup that the archiver takes by running `save`. The window is how far back the archive is
- * kept.
+ * The archiver takes its bases by running `save`.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { parsePeriod } from "../../lib/text/duration.ts";

@@ -1,9 +1,4 @@
-/**
- * Decides what an empty or garbled value does (src/backup/DESIGN.md#typed-values).
- *
- * A slip is a sign that a value was garbled on its way here, such as quotes that no shell has
- * removed.
- */
+/** Decides what an empty or garbled value does (src/backup/DESIGN.md#typed-values). */
 
 import { quoted } from "../../lib/text/quoted.ts";
 import { slipIn, slipInNumber } from "../../lib/text/typing-slips.ts";

@@ -1,8 +1,9 @@
 /**
  * Names the schedule of a command that has neither `--lineage` nor `--schedule`.
  *
- * Retention deletes only backups of its own schedule, so such a command needs one too. A lineage is
- * a label on a cluster's backups, from `--lineage` or else from the cluster ID.
+ * Retention deletes only backups of its own schedule, so such a command needs one too.
+ *
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import type { Manifest } from "../types.ts";

@@ -1,11 +1,4 @@
-/**
- * The edges that recorded IDs prove (DESIGN.md#edges). Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. An ID is a random name of a cluster's data, and is not etcd's
- * cluster ID. A late ID was given to data that existed already, as at an upgrade. A fork is a
- * copied disk or a rolled-back data directory. More terms: src/backup/graph/DESIGN.md#terms
- */
+/** The edges that recorded IDs prove (DESIGN.md#edges). Does no I/O. */
 
 import { type HandoverNote, hasClosedSource } from "../archive/index.ts";
 import { promotionsIn } from "./parents.ts";

@@ -1,10 +1,6 @@
 /**
  * Merges a pair's claims and outcomes into one sequence (../epochs/DESIGN.md#stored). Does no I/O,
  * and reads no clock.
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. An outcome is the stored record of how a handover ended: taken or voided.
  */
 
 import type { EpochClaim, HandoverNote, StoredClaim } from "../archive/index.ts";

@@ -1,10 +1,7 @@
 /**
  * Builds the graph of a storage, and walks its edges (DESIGN.md). Does no I/O.
  *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. The lines are the nodes, and an edge says how one came from
- * another. A name is the `<namespace>/<cluster>` under which a cluster stores. A drill is a copy
- * that a user has restored as an exercise. More terms: src/backup/graph/DESIGN.md#terms
+ * The lines are the nodes, and an edge says how one came from another.
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,11 +1,6 @@
 /**
  * Finds the states that nothing has superseded. A restore needs exactly one (DESIGN.md#heads). Does
  * no I/O.
- *
- * A state is a backup or an archived log (a history). A line is all backups and archived logs that
- * one cluster has stored under one name, with no restore or fork between them. A family is the
- * lineages that restores have linked. A drill is a copy that a user has restored as an exercise.
- * More terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";

@@ -1,10 +1,6 @@
 /**
  * What holds for every graph that Quoin's own programs have written (DESIGN.md#invariants). Does no
  * I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. An ID is a random name of a cluster's data, and is not etcd's
- * cluster ID. A late ID was given to data that existed already, as at an upgrade.
  */
 
 import { sourcesOf } from "./graph.ts";

@@ -1,12 +1,7 @@
 /**
  * Decides whether two objects have a common ancestor, in cases where no graph contains both. Does
  * no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A line
- * is all backups and archived logs that one cluster has stored under one name, with no restore or
- * fork between them. A lineage is only a label on backups, which several lines can share. A name is
- * the `<namespace>/<cluster>` under which a cluster stores. More terms:
- * src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import type { ArchivedHistory, HistoryRecord } from "../archive/index.ts";

@@ -1,11 +1,6 @@
 /**
  * Groups a folder's objects into lines, and compares two lines of one folder (DESIGN.md#lines).
  * Does no I/O.
- *
- * A folder has what is stored under one cluster's name. A line is all backups and archived logs
- * that one cluster has stored under one name, with no restore or fork between them. A lineage is
- * only a label on backups, which several lines can share. More terms:
- * src/backup/graph/DESIGN.md#terms
  */
 
 import { manifestsOf, recordedEnd } from "../archive/index.ts";

@@ -1,12 +1,4 @@
-/**
- * Compares archived logs with each other, and with backups (DESIGN.md#logs). Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A line is all backups and archived logs
- * that one cluster has stored under one name, with no restore or fork between them. An ID is a
- * random name of a cluster's data, and is not etcd's cluster ID. A late ID was given to data that
- * existed already, as at an upgrade. More terms: src/backup/graph/DESIGN.md#terms
- */
+/** Compares archived logs with each other, and with backups (DESIGN.md#logs). Does no I/O. */
 
 import {
   type ArchivedHistory,

@@ -2,10 +2,9 @@
  * Decides which side of a pair may serve (../archive/DESIGN.md#pairs). Does no I/O, and reads no
  * clock.
  *
- * A pair is two clusters, its sides, that alternate as primary and standby. A takeover is a stored
- * record (an outcome) that one side became the primary: by a planned handover, by a promotion, or
- * by the user's choice. A cluster has ended if it has stored no write after the takeover from it,
- * and is open otherwise. More terms: src/backup/graph/DESIGN.md#terms
+ * A takeover is a stored record (an outcome) that one side became the primary: by a planned
+ * handover, by a promotion, or by the user's choice. A cluster has ended if it has stored no write
+ * after the takeover from it, and is open otherwise.
  */
 
 import { type HandoverNote, hasClosedSource, isUnreadable } from "../archive/index.ts";

@@ -7,8 +7,7 @@
  *   promoted-HISTORY-REVISION   it was a standby, and left the log there
  *   restore-HASH-BUMP           this restore of several members has added that bump
  *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { clusterPrefix, shortHash } from "../object-keys.ts";

@@ -1,12 +1,4 @@
-/**
- * Turns `--lineage` and `--schedule` into lines and objects (DESIGN.md#labels). Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A family is the lineages that restores have linked. A default schedule is the schedule
- * name that a command without `--schedule` derives from its lineage. More terms:
- * src/backup/graph/DESIGN.md#terms
- */
+/** Turns `--lineage` and `--schedule` into lines and objects (DESIGN.md#labels). Does no I/O. */
 
 import { type ArchivedHistory, manifestsOf } from "../archive/index.ts";
 import { ancestorsMax, newestFirst } from "../catalog/manifests.ts";

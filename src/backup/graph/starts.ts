@@ -1,10 +1,9 @@
 /**
  * Finds where the data of one name may have come from another name. Does no I/O.
  *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A line is all backups and
- * archived logs that one cluster has stored under one name, with no restore or fork between them. A
- * history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * reference is one of the strings by which a cluster remembers its parents (parents.ts).
+ * A reference is one of the strings by which a cluster remembers its parents (parents.ts).
+ *
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";

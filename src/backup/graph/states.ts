@@ -1,9 +1,6 @@
 /**
  * What backups and histories have in common. Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. An ID is
- * a random name of a cluster's data, and is not etcd's cluster ID. A late ID was given to data that
- * existed already, as at an upgrade.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { type ArchivedHistory, endOf, type HistoryRecord } from "../archive/index.ts";

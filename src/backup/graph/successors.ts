@@ -1,11 +1,4 @@
-/**
- * Answers who has taken over from a cluster (DESIGN.md#successors). Does no I/O.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A successor is a cluster that
- * was made from this one's data, and to which the clients may have moved. In a handover, a source
- * cluster closes to its clients, so that its standby takes over without losing a write. A state is
- * a backup or an archived log (a history). More terms: src/backup/graph/DESIGN.md#terms
- */
+/** Answers who has taken over from a cluster (DESIGN.md#successors). Does no I/O. */
 
 import {
   type ArchivedHistory,

@@ -1,15 +1,9 @@
-/**
- * The graph of a storage (DESIGN.md).
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. An ID
- * is a random name of a cluster's data, and is not etcd's cluster ID. A late ID was given to data
- * that existed already, as at an upgrade. More terms: src/backup/graph/DESIGN.md#terms
- */
+/** The graph of a storage (DESIGN.md). */
 
 import type { ArchiveContents, ArchivedHistory, HandoverNote } from "../archive/index.ts";
 import type { LineRecord, Manifest } from "../types.ts";
 
-/** A backup, or a history. A history is one unbroken archived log, like a timeline in PostgreSQL. */
+/** A backup, or a history. */
 export type StoredState = Manifest | ArchivedHistory;
 
 /** The lineage that a command or an object has, and those that it was restored from. */

@@ -1,8 +1,7 @@
 /**
  * Hashes the addresses at which a cluster runs. Manifests and histories store them as `places`.
  * Does no I/O.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { shortHash } from "../object-keys.ts";

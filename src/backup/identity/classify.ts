@@ -1,12 +1,4 @@
-/**
- * Classifies a running cluster that continues no stored line (DESIGN.md). Does no I/O.
- *
- * `own` is that cluster. A line is all backups and archived logs that one cluster has stored under
- * one name, with no restore or fork between them. A lineage is only a label on backups, which
- * several lines can share. An ID is a random name of a cluster's data, and is not etcd's cluster
- * ID. A late ID was given to data that existed already, as at an upgrade. More terms:
- * src/backup/graph/DESIGN.md#terms
- */
+/** Classifies a running cluster that continues no stored line (DESIGN.md). Does no I/O. */
 
 import { type Line, lineageRefsOf, overlap } from "../graph/index.ts";
 import { hasItsId, membersKeepLogFor, numberOf, type RunningCluster } from "./running.ts";

@@ -1,10 +1,6 @@
 /**
  * Checks whether the data of a running cluster contradicts a stored line.
- *
- * `own` is that cluster. A line is all backups and archived logs that one cluster has stored under
- * one name, with no restore or fork between them. A history is one unbroken archived Raft log of a
- * cluster, like a timeline in PostgreSQL. A fork is a copied disk or a rolled-back data directory.
- * More terms: src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { quoinpb } from "../../client/archive/index.ts";

@@ -1,12 +1,4 @@
-/**
- * Finds the stored line that a running cluster continues (DESIGN.md).
- *
- * `own` is that cluster. A line is all backups and archived logs that one cluster has stored under
- * one name, with no restore or fork between them. Its label, the lineage, can be shared by several
- * lines. An ID is a random name of a cluster's data, and is not etcd's cluster ID. A late ID was
- * given to data that existed already, as at an upgrade. More terms:
- * src/backup/graph/DESIGN.md#terms
- */
+/** Finds the stored line that a running cluster continues (DESIGN.md). */
 
 import { sequenceOf } from "../catalog/manifests.ts";
 import {

@@ -1,11 +1,7 @@
 /**
  * Reads a running cluster's identity, and finds or begins its line in the storage (DESIGN.md).
  *
- * Several clusters can store under one name, and restores and retention must tell them apart. A
- * line is all backups and archived logs that one cluster has stored under one name, with no restore
- * or fork between them. A lineage is only a label on backups, which several lines can share. An ID
- * is a random name of a cluster's data, and is not etcd's cluster ID. A late ID was given to data
- * that existed already, as at an upgrade. More terms: src/backup/graph/DESIGN.md#terms
+ * Several clusters can store under one name, and restores and retention must tell them apart.
  */
 
 import { hostname } from "node:os";

@@ -1,8 +1,6 @@
 /**
  * Reads what a name holds, before a writer adds to it.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A lineage is a label on a
- * cluster's backups, from `--lineage` or else from the cluster ID.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { type ArchiveContents, noContents, readArchive } from "../archive/index.ts";

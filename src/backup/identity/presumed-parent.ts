@@ -1,12 +1,7 @@
 /**
  * Finds what a cluster was restored from, if no ID shows it. etcd and older releases record no
  * parent.
- *
- * `own` is that cluster. A line is all backups and archived logs that one cluster has stored under
- * one name, with no restore or fork between them. An ID is a random name of a cluster's data, and
- * is not etcd's cluster ID. A late ID was given to data that existed already, as at an upgrade. A
- * bump is the number that a restore adds to the revision. A drill is a copy that a user has
- * restored as an exercise. More terms: src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";

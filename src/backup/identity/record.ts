@@ -1,11 +1,7 @@
 /**
  * The line and the labels that a writer records, for each case (DESIGN.md). Does no I/O.
  *
- * The writer is a `save` or an archiver, and `own` is its cluster. A line is all backups and
- * archived logs that one cluster has stored under one name, with no restore or fork between them.
- * The labels are the lineage, which several lines can share, and the `ancestors`: the lineages that
- * the cluster was restored from. A drill is a copy that a user has restored as an exercise. More
- * terms: src/backup/graph/DESIGN.md#terms
+ * The writer is a `save` or an archiver. The labels are the lineage and the `ancestors`.
  */
 
 import { ancestorsMax } from "../catalog/manifests.ts";

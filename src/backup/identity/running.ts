@@ -1,14 +1,12 @@
 /**
  * What a running cluster reports about itself, and how that matches a stored line. Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { type Labels, type Line, overlap } from "../graph/index.ts";
 import type { DataIdentity } from "../types.ts";
 
+/** The cluster whose backup or log is about to be stored. This folder calls it `own`. */
 export interface RunningCluster {
   /** `<namespace>/<cluster>/`. */
   readonly prefix: string;

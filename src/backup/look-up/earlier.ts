@@ -1,10 +1,7 @@
 /**
  * `quoin backup newest --before-lineage`: finds the data that a name had before a cluster started
  * empty.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A lineage is a label on a
- * cluster's backups, from `--lineage` or else from the cluster ID. A head is a backup, or the end
- * of a log, that nothing has superseded.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { choiceOf } from "../choice/sentences.ts";

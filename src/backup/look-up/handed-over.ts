@@ -1,10 +1,9 @@
 /**
  * What a restore to a point and `list` report about the other side of a handover.
  *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. The other side is the cluster that this one has handed over to, or was promoted
- * from. A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL.
- * More terms: src/backup/archive/DESIGN.md#terms
+ * The other side is the cluster that this one has handed over to, or was promoted from.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

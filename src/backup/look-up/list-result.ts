@@ -1,10 +1,6 @@
 /**
  * The result of `quoin backup list`, and its table. The plugin prints it too.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A proof replays the log from one base to a
- * later one, and compares the result with that later base. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { binarySize } from "../../lib/text/sizes.ts";

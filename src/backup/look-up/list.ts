@@ -1,9 +1,6 @@
 /**
  * `quoin backup list`: what a storage holds.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A
- * family is the lineages that restores have linked. A hidden object was deleted, but the storage
- * still keeps a version of it. More terms: src/backup/DESIGN.md#terms
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { readArchive } from "../archive/contents.ts";

@@ -1,7 +1,6 @@
 /**
  * Finds the names of the clusters in a storage.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { BackupError } from "../errors.ts";

@@ -1,8 +1,6 @@
 /**
  * Returns the chosen backup, or explains why a storage has none.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A
- * hidden object was deleted, but the storage still keeps a version of it.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";

@@ -1,8 +1,6 @@
 /**
  * `quoin backup newest`: finds the state that a restore without a key takes.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { ResolvedTarget } from "../choice/resolved.ts";

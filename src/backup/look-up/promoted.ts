@@ -1,10 +1,7 @@
 /**
  * Finds a cluster that was promoted from this one's archive. It lists no log but that cluster's
  * last.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A name is the `<namespace>/<cluster>` under which a cluster stores.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { type ArchivePlace, type HistoryRecord, pollSegments } from "../archive/index.ts";

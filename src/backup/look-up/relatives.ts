@@ -1,10 +1,7 @@
 /**
  * Finds the clusters of other names in the same storage that a restore or a promotion links to this
  * one.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A history is one unbroken
- * archived Raft log of a cluster, like a timeline in PostgreSQL. A pair is two clusters, its sides,
- * that alternate as primary and standby.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

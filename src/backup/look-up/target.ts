@@ -1,10 +1,6 @@
 /**
  * Finds the base and the point for a target. It needs no private key, but checks more with one.
- *
- * A target is a time, a revision or the newest state, and the point is where that lies in the
- * archived log. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A base is a backup on which a history's log can be replayed. A drill is a copy that a
- * user has restored as an exercise. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

@@ -1,9 +1,6 @@
 /**
  * Waits for the next segments of a history.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. Each segment names a deadline for the next
- * one, so that a reader can tell an idle cluster from a stopped one.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

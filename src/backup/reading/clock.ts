@@ -1,9 +1,6 @@
 /**
  * Converts between a cluster's revisions and times by the archive's marks, without a replay.
- *
- * A mark gives the range of time in which a member applied some consecutive entries. A stretch is a
- * part of a history that has a base and no hole, so it can be restored. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { quoinpb } from "../../proto/index.ts";

@@ -1,8 +1,6 @@
 /**
  * Finds the revisions of a running cluster whose log the archive has.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { ArchivedHistory } from "../archive/index.ts";

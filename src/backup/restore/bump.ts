@@ -1,9 +1,6 @@
 /**
  * Chooses a restore's revision bump, so that no revision that the storage shows is used again.
- *
- * A bump is a number that is added to the restored revision. Relatives are the other names in the
- * storage that a restore or a promotion links to this cluster's name. A history is one unbroken
- * archived Raft log of a cluster, like a timeline in PostgreSQL.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

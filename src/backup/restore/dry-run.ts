@@ -1,7 +1,6 @@
 /**
  * `quoin backup restore --dry-run`: makes the restore's choices and checks, and writes nothing.
- *
- * A base is a backup on which the archived log is replayed.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { existsSync } from "node:fs";

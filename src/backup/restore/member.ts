@@ -2,9 +2,10 @@
  * The member that a restore or a standby creates: its identity, its access, and what its data
  * directory holds already.
  *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. Its access is the users that get the role root, so that the operator can log in. A
- * receipt is a file in the data directory that says what was restored.
+ * Its access is the users that get the role root, so that the operator can log in. A receipt is a
+ * file in the data directory that says what was restored.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";

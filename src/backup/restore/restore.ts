@@ -1,7 +1,6 @@
 /**
  * `quoin backup restore`: a stored object becomes the data of a new cluster's first member.
- *
- * A bump is a number that is added to the restored revision, so that no revision is used twice.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { dirname } from "node:path";

@@ -1,8 +1,6 @@
 /**
  * Finds the object that a restore reads, and checks what can be known before it is read.
- *
- * A manifest is the JSON object that describes a backup. A hidden object was deleted, but the
- * storage still keeps a version of it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { hiddenIfAllowed, readBackup, readCatalog } from "../catalog/catalog.ts";

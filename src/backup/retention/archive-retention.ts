@@ -1,11 +1,4 @@
-/**
- * What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry).
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A
- * segment is one stored object with a part of that log. A base is a backup on which a history's log
- * can be replayed. An extra base is one that the archiver took. The window is how far back the
- * archive is kept. More terms: src/backup/graph/DESIGN.md#terms
- */
+/** What retention does about a cluster's log archive (src/backup/archive/DESIGN.md#expiry). */
 
 import { utcText } from "../../lib/text/moment.ts";
 import {

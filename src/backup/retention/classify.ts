@@ -1,9 +1,6 @@
 /**
  * Sorts a name's backups by what one schedule's retention may do with them. Does no I/O.
- *
- * A name is the `<namespace>/<cluster>` under which a cluster stores. A lineage is a label on a
- * cluster's backups, from `--lineage` or else from the cluster ID. A family is the lineages that
- * restores have linked. More terms: src/backup/DESIGN.md#terms
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import {

@@ -1,10 +1,6 @@
 /**
  * Decides which bases and which log a schedule's archive keeps. Does no I/O.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A stretch is a part of a history that has a
- * base and no hole, so it can be restored. The window is how far back the archive is kept. More
- * terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type {

@@ -1,10 +1,5 @@
 /**
  * Decides whose backups a run of retention may delete (../graph/DESIGN.md#retention). Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A fork is a copied disk or a rolled-back data directory. A drill is a copy that a user has
- * restored as an exercise. More terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { type ArchivedHistory, recordedEnd } from "../archive/index.ts";

@@ -1,9 +1,6 @@
 /**
  * Decides which backups a run of retention deletes, and checks that against the graph. Does no I/O.
- *
- * An extra base is a backup that the archiver took, so that the archived log can be replayed on it.
- * The window is how far back the archive is kept. A plain restore is one that is given only the
- * storage and the cluster's name.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import type { BackupWithManifest } from "../catalog/catalog.ts";

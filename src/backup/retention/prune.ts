@@ -1,11 +1,4 @@
-/**
- * Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention).
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it. A line is all backups and archived logs that one cluster has stored under one name,
- * with no restore or fork between them. A lineage is only a label on backups, which several lines
- * can share. More terms: src/backup/DESIGN.md#terms
- */
+/** Deletes expired backups and the leftovers of dead runs (src/backup/DESIGN.md#retention). */
 
 import { readArchive } from "../archive/index.ts";
 import {

@@ -1,9 +1,6 @@
 /**
  * Deletes one backup, in an order that is safe to interrupt.
- *
- * An artifact is the stored snapshot of a backup, and its manifest is the JSON object that
- * describes it. A claim is a small object beside an artifact. It says that a run is storing,
- * verifying or deleting that artifact.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { type BackupObjects, readBackup, type StoredBackup } from "../catalog/catalog.ts";

@@ -1,8 +1,6 @@
 /**
  * Decides which backups a schedule keeps. Does no I/O.
- *
- * An artifact is a stored backup. Its sequence is its Job's time, raised above that of everything
- * stored before.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { assert } from "../../lib/assert.ts";

@@ -1,10 +1,6 @@
 /**
  * Decides which backups `copy` brings to the second storage. Does no I/O.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID. A
- * family is the lineages that restores have linked. A line is all backups and archived logs that
- * one cluster has stored under one name, with no restore or fork between them. More terms:
- * src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import {

@@ -2,8 +2,9 @@
  * After a copy without failures, checks that a restore from the second storage would use the
  * cluster's newest backup.
  *
- * The outlook is what a restore that is given only the storage and the cluster's name would take. A
- * safety backup has the data that a restore was about to replace.
+ * The outlook is what a restore that is given only the storage and the cluster's name would take.
+ *
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { isSafetyBackup, newestFirst } from "../catalog/manifests.ts";

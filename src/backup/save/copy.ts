@@ -1,8 +1,9 @@
 /**
  * `quoin backup copy`: brings a second storage up to date with a schedule's backups.
  *
- * `from` is the first storage, and `to` the second. An artifact is the stored snapshot of a backup,
- * and its manifest is the JSON object that describes it. More terms: src/backup/DESIGN.md#terms
+ * `from` is the first storage, and `to` the second.
+ *
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { messageOf } from "../../lib/caught.ts";

@@ -2,8 +2,7 @@
  * Proves that the two storages of a copy are different. Their names cannot prove that, because
  * links, mounts and endpoints give one storage many names. If they were the same, the copy's
  * retention would delete the originals.
- *
- * A claim is a small object beside a backup, which says that a run is working on that backup.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { type BackupWithManifest, readBackup, type StoredBackup } from "../catalog/catalog.ts";

@@ -1,11 +1,7 @@
 /**
  * Notices that the newest backups are of a cluster or a schedule that `copy` does not follow. Does
  * no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A default schedule is the schedule name that a command without `--schedule` derives from
- * its lineage. More terms: src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { newestFirst, sequenceOf } from "../catalog/manifests.ts";

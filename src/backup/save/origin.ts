@@ -1,10 +1,6 @@
 /**
  * Works out of which histories a new backup is a base, and what came before it.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A hold is a member's record that it keeps
- * its log for a history until the archiver has stored that log. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { snapshotPast, snapshotPosition } from "../../client/archive/index.ts";

@@ -1,11 +1,6 @@
 /**
  * `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. A base is a backup on which the archived log can be replayed. A plain restore is one that
- * is given only the storage and the cluster's name. An ID is a random name of a cluster's data, and
- * is not etcd's cluster ID. More terms: src/backup/DESIGN.md#terms
+ * Terms: src/backup/DESIGN.md#terms
  */
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";

@@ -1,10 +1,6 @@
 /**
  * Decides what a standby does at the end of a round (../archive/DESIGN.md#standby). Does no I/O,
  * and reads no clock.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A round is one poll of the storage, with the replay of what is new. In a handover, a
- * source cluster closes to its clients, so that its standby takes over without losing a write.
  */
 
 import type { Promotion } from "../archive-types.ts";

@@ -1,11 +1,9 @@
 /**
  * Brings a standby's state up to the end of the archive.
  *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A base is a backup on which a history's log can be replayed. To move is to drop the
- * loaded state, and to load a base of another history. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * To move is to drop the loaded state, and to load a base of another history.
+ *
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

@@ -1,11 +1,6 @@
 /**
  * Decides whether a standby stays with its history or moves to another. Does no I/O.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A history is overdue once its archiver has missed the deadline for storing more. A
- * drill is a copy that a user has restored as an exercise. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { type ArchivedHistory, endOf } from "../archive/index.ts";

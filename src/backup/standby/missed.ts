@@ -1,12 +1,7 @@
 /**
  * Finds the writes that a promotion would leave behind, so that the status can name them
  * beforehand.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A successor is a cluster that was made from this one's data, and to which the clients
- * may have moved. Relatives are the other names in the storage that a restore or a promotion links
- * to this cluster's name. A history is one unbroken archived Raft log of a cluster, like a timeline
- * in PostgreSQL.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { endOf, takeoverOf, takerOf } from "../archive/index.ts";

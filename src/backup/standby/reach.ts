@@ -1,10 +1,6 @@
 /**
  * Finds the stored writes that a standby's replay does not reach. Does no I/O.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A lineage is a label on a cluster's backups, from `--lineage` or else from the
- * cluster ID. More terms: src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

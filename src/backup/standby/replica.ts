@@ -1,9 +1,6 @@
 /**
  * The state that a standby holds on its volume, and how a base replaces it.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A base is a backup on which a history's log can be replayed.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { readdir, stat, statfs } from "node:fs/promises";

@@ -1,12 +1,6 @@
 /**
  * `quoin backup standby`: follows the archive until it is promoted
  * (src/backup/archive/DESIGN.md#standby).
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A round is one poll of the storage, with the replay of what is new. The source is
- * overdue once its archiver has missed the deadline for storing more. In a handover, a source
- * cluster closes to its clients, so that its standby takes over without losing a write. More terms:
- * src/backup/archive/DESIGN.md#terms
  */
 
 import { utcText } from "../../lib/text/moment.ts";

@@ -1,10 +1,6 @@
 /**
  * What a standby needs to serve, checked before its source closes
  * (src/backup/archive/DESIGN.md#handovers).
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. In a handover, a source cluster closes to its clients, so that its standby takes over
- * without losing a write. A round is one poll of the storage, with the replay of what is new.
  */
 
 import { planCluster } from "../../storage/snapshot/index.ts";

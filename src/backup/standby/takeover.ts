@@ -1,11 +1,9 @@
 /**
  * A standby's part in a handover (src/backup/archive/DESIGN.md#handovers).
  *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. The source announces the handover in its log. The standby answers with a `ready`
- * object in the storage, and the source then closes. The `outcome` object decides whether the
- * handover is taken or voided. A pair is two clusters, its sides, that alternate as primary and
- * standby. More terms: src/backup/archive/DESIGN.md#terms
+ * The source announces the handover in its log. The standby answers with a `ready` object in the
+ * storage, and the source then closes. The `outcome` object decides whether the handover is taken
+ * or voided.
  */
 
 import { randomBytes } from "node:crypto";

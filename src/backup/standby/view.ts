@@ -1,11 +1,6 @@
 /**
  * What a standby knows of the archive, kept up to date with few requests.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A segment is one stored object with a part of that log. Each segment names a deadline
- * for the next one, so that a reader can tell an idle cluster from a stopped one. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

@@ -2,10 +2,8 @@
  * `quoin backup hand-over`: closes a cluster for one standby
  * (src/backup/archive/DESIGN.md#handovers).
  *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. The members replicate a record of the handover, and the storage has the standby's
- * answer and the outcome. A history is one unbroken archived Raft log of a cluster, like a timeline
- * in PostgreSQL.
+ * The members replicate a record of the handover, and the storage has the standby's answer and the
+ * outcome.
  */
 
 import { quoinpb } from "../../client/archive/index.ts";

@@ -1,10 +1,6 @@
 /**
  * `quoin backup newest --other-side`: decides how a side without members starts
  * (src/backup/archive/DESIGN.md#pairs).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. More terms: src/backup/archive/DESIGN.md#terms
  */
 
 import {

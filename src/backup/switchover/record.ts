@@ -1,8 +1,6 @@
 /**
  * Reads and changes the members' record of a handover.
- *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write.
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";

@@ -1,11 +1,6 @@
 /**
  * `quoin backup reopen`: voids a handover, and lets its source serve again
  * (src/backup/archive/DESIGN.md#handovers).
- *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. An outcome is the stored record of how a handover ended: taken or voided. A bump
- * is a number that is added to the revision. A consent is the user's explicit permission for a step
- * that risks data. More terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { quoinpb } from "../../client/archive/index.ts";

@@ -1,12 +1,4 @@
-/**
- * Decides how a side without members starts (src/backup/archive/DESIGN.md#pairs).
- *
- * A pair is two clusters, its sides, that alternate as primary and standby. An epoch is a numbered
- * period in which one set of members may serve. The members claim it by writing an object to the
- * storage. An outcome is the stored record of how a handover ended: taken or voided. A consent is
- * the user's explicit permission for a step that risks data. More terms:
- * src/backup/archive/DESIGN.md#terms
- */
+/** Decides how a side without members starts (src/backup/archive/DESIGN.md#pairs). */
 
 import { claimHandover, nextOutcomeNumber, type PairStore } from "../archive/index.ts";
 import { claimEpoch, takenText } from "../epochs/claim.ts";

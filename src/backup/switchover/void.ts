@@ -2,9 +2,7 @@
  * `quoin backup reopen --only-void`: ends the handover of a source whose members are lost
  * (src/backup/archive/DESIGN.md#handovers).
  *
- * In a handover, a source cluster closes to its clients, so that its standby takes over without
- * losing a write. Once the outcome Voided is stored, no standby that reads this storage can take
- * over.
+ * Once the outcome Voided is stored, no standby that reads this storage can take over.
  */
 
 import { claimHandover, coldError, takerOf } from "../archive/index.ts";

@@ -1,8 +1,6 @@
 /**
  * `quoin backup verify`, for one backup or for all of a cluster.
- *
- * A trial restore boots a temporary member from the backup. Messages and the reason DrillFailed
- * call it a "drill".
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import {

@@ -1,8 +1,5 @@
 /**
  * Proves that an earlier base and the log lead to a new base (src/backup/archive/DESIGN.md#proof).
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed.
  */
 
 import { join } from "node:path";

@@ -1,8 +1,5 @@
 /**
  * Verifies one stored backup, and records the result beside it (src/backup/DESIGN.md#verification).
- *
- * A trial restore boots a temporary member from the backup. Messages and the reason DrillFailed
- * call it a "drill".
  */
 
 import { messageOf } from "../../lib/caught.ts";

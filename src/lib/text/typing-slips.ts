@@ -1,6 +1,9 @@
 // Recognises what env files, missing shells and other locales leave in a typed value.
 
-/** The first match counts. No cause quotes the value, which may be secret. */
+/**
+ * A slip is a sign that a value was garbled on its way here, such as quotes that no shell has removed.
+ * The first match counts. No cause quotes the value, which may be secret.
+ */
 const slips: readonly (readonly [RegExp, string])[] = [
   [/\r/, "has a carriage return, as from a file with the line ends of Windows"],
   [/[\p{Cs}\ufffd]/u, "has bytes that are not UTF-8"],

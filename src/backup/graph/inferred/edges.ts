@@ -1,12 +1,6 @@
 /**
  * The edges that labels suggest, for etcd and for releases before IDs (../DESIGN.md#inference).
  * Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. An ID is a random name of a cluster's data, and is not etcd's cluster ID. A late ID was
- * given to data that existed already, as at an upgrade. `places` are hashes of the members' client
- * addresses. More terms: src/backup/graph/DESIGN.md#terms
  */
 
 import type { HistoryRecord } from "../../archive/index.ts";

@@ -1,10 +1,7 @@
 /**
  * Links lineages by the `ancestors` of their backups. That is all that releases before IDs
  * recorded. Does no I/O.
- *
- * A lineage is a label on a cluster's backups, from `--lineage` or else from the cluster ID.
- * `ancestors` are the lineages that the cluster was restored from, and linked lineages are a
- * family. A drill is a copy that a user has restored as an exercise.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { newestFirst, sequenceOf } from "../../catalog/manifests.ts";

@@ -1,12 +1,7 @@
 /**
  * Finds the line of an object that records none, because an older release wrote it or its Job could
  * not list. Does no I/O.
- *
- * A line is all backups and archived logs that one cluster has stored under one name, with no
- * restore or fork between them. A lineage is only a label on backups, which several lines can
- * share. An ID is a random name of a cluster's data, and is not etcd's cluster ID. A late ID was
- * given to data that existed already, as at an upgrade. A fork is a copied disk or a rolled-back
- * data directory.
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import { sequenceOf } from "../../catalog/manifests.ts";

@@ -1,11 +1,7 @@
 /**
  * Decides for a standby whether a history has its source's data, if the IDs cannot decide that.
  * Does no I/O.
- *
- * A standby replays the archived log of another cluster, its source, and serves only after a
- * promotion. A history is one unbroken archived Raft log of a cluster, like a timeline in
- * PostgreSQL. A base is a backup on which a history's log can be replayed. More terms:
- * src/backup/graph/DESIGN.md#terms
+ * Terms: src/backup/graph/DESIGN.md#terms
  */
 
 import type { ArchivedHistory } from "../../archive/index.ts";

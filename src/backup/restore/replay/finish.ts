@@ -1,10 +1,6 @@
 /**
  * Makes a new member's data from the archive.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A bump is a number that is added to the
- * restored revision, so that no revision is used twice. More terms:
- * src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,9 +1,6 @@
 /**
  * Opens the archive at a target: loads a base into a directory, and replays the log on it.
- *
- * A history is one unbroken archived Raft log of a cluster, like a timeline in PostgreSQL. A base
- * is a backup on which a history's log can be replayed. A mark gives the range of time in which a
- * member applied some consecutive entries. More terms: src/backup/archive/DESIGN.md#terms
+ * Terms: src/backup/archive/DESIGN.md#terms
  */
 
 import { dirname } from "node:path";

@@ -1,7 +1,6 @@
 /**
  * The Destination of a cloud that has conditional writes and uploads in parts.
- *
- * A hidden object was deleted, but the storage still keeps a version of it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,7 +1,6 @@
 /**
  * The requests that CloudDestination needs from a service. Each is one attempt, without retries.
- *
- * A hidden object was deleted, but the storage still keeps a version of it.
+ * Terms: src/backup/DESIGN.md#terms
  */
 
 import type { Readable } from "node:stream";

@@ -1,9 +1,6 @@
 /**
  * Chooses Google's credentials. The library's own search is not used, because it probes for a
  * metadata server.
- *
- * A slip is a sign that a value was garbled on its way here, such as quotes that no shell has
- * removed.
  */
 
 import { readFileSync } from "node:fs";
