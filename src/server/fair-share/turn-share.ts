@@ -1,6 +1,12 @@
 /**
- * Shares the main thread among clients (DESIGN.md#the-main-thread). The clock ends a turn, and counted
- * work decides who is next.
+ * Decides whether a client's work runs now or waits for the main thread (DESIGN.md#the-main-thread).
+ *
+ * Work runs as it arrives, until it has taken 8 ms. From then on it is queued, and each turn of the
+ * event loop runs one round: 4 ms of the queue. Once the queue is empty, work runs directly again.
+ *
+ * There are two kinds of milliseconds. Measured ones (`tookMs`) come from the clock, and end a round.
+ * Counted ones (`costMs`, `countedMs`) come from work.ts, and decide who is next. So a pause of the
+ * process ends a round early, but costs no client its place.
  */
 import type { Clock } from "../../ports/index.ts";
 import type { CallAccount } from "./client.ts";
@@ -14,7 +20,7 @@ interface Work extends FairJob {
   readonly flow: Flow;
   readonly account: CallAccount | undefined;
   readonly run: () => void;
-  /** It does not run in this round of the queue. */
+  /** The round in which a slice was queued. That round ends when it reaches the slice. 0 for small work. */
   readonly afterRound: number;
 }
 
@@ -27,8 +33,10 @@ export class TurnShare {
   readonly #common = new Flow(new Group());
   /** What has run without waiting since the last round. */
   #directMs = 0;
+  /** The number of the round that is running, or else of the last one. */
   #round = 0;
   #isScheduled = false;
+  /** Work is being measured. What it starts runs at once, as a part of it. */
   #isRunning = false;
 
   constructor(clock: Clock, isFair: boolean, turnMs = defaultTurnMs) {
@@ -61,7 +69,8 @@ export class TurnShare {
     const tookMs = this.#measure(account, work, nowMs ?? this.#clock.nowMs());
     if (!this.#isFair) return;
     this.#directMs += Math.max(tookMs, workMs.request);
-    // A round begins the count anew. A turn with little work does without one.
+    // Only a round resets `#directMs`, so one is needed even if the queue is empty. While the sum is
+    // far below its limit, it carries over to the next turn, which saves a callback for each request.
     if (this.#directMs >= this.#turnMs / 4) this.#schedule();
     // Work that nobody else waited for is no debt.
     if (this.#queue.isEmpty) return;
@@ -81,8 +90,9 @@ export class TurnShare {
   }
 
   /**
-   * Runs a slice of long work in a later turn. Work that `hasBegun` goes before its client's other long
-   * work, so that requests finish one after another.
+   * Runs a slice in a later turn. A slice is a bounded part of long work, such as a large list.
+   * Work that `hasBegun` goes before its client's other long work, so that requests finish one after
+   * another.
    */
   slice(account: CallAccount | undefined, run: () => void, hasBegun: boolean): void {
     const flow = (this.#isFair ? account?.client.long : undefined) ?? this.#common;
@@ -121,7 +131,8 @@ export class TurnShare {
       spentMs += Math.max(tookMs, work.costMs);
       nowMs += tookMs;
     }
-    // Work that takes longer than it counts must not keep its run for many turns.
+    // The queue lets one flow's jobs follow each other up to a counted cost, and calls that a run. If
+    // they take longer than they count, that run would otherwise last for many rounds.
     queue.endRun();
     this.#isScheduled = false;
     if (!queue.isEmpty) this.#schedule();

@@ -1,4 +1,4 @@
-/** Creates the Raft node from the member's options. */
+/** Creates the Raft node from the member's options, and sets its limits for a slow disk. */
 import {
   asConfChangeV2,
   type BootState,
@@ -11,20 +11,36 @@ import type { Wal } from "../../storage/wal/index.ts";
 import { electionTicks, logBudgets, type MemberOptions, type MemberPorts } from "../options.ts";
 import type { SlowDiskLimits } from "./raft-loop.ts";
 
-/** A next leader has so many entries for a follower that is slightly behind, without reading its WAL. */
+/**
+ * Applied entries that stay in memory, so that a new leader serves a follower that is slightly
+ * behind without reading its WAL.
+ */
 const tailEntries = 64;
-/** A follower with a slow disk gets new entries while it syncs. Half of what a peer's queue holds. */
+/**
+ * Appends that a leader sends to a follower before it needs an answer. So a follower with a slow disk
+ * gets new entries while it syncs. This is half of what a peer's queue holds.
+ */
 const aheadMessages = 2048;
 
-/** A member that runs further ahead would only let its own clients write more than its disk can take. */
+/**
+ * A member may apply committed entries before its own WAL has synced them, while at most this much of
+ * the log waits for the disk. More would only let its own clients write more than its disk can take.
+ */
 const aheadBytesMax = 8 << 20;
 
+/**
+ * Undefined without `stepAside`: the member then waits for each sync.
+ * See src/server/sick-members/DESIGN.md#serving-with-a-slow-disk.
+ */
 export function slowDiskLimits(options: MemberOptions): SlowDiskLimits | undefined {
   const { stepAside, diskBudget } = options;
   if (stepAside !== true) return undefined;
   return {
+    // A small disk has small segments, and cuts its log after three. What waits stays well below that.
     aheadBytes: Math.min(aheadBytesMax, (diskBudget?.segmentBytes ?? Infinity) / 4),
     aheadMessages,
+    // A leader may have `backlogBytes` in flight to this member. The limit is a multiple of that, so
+    // that one such burst does not reach it, but a follower that stays unable to apply does.
     logBytes: 3 * logBudgets(options).backlogBytes,
   };
 }
