@@ -2,8 +2,7 @@
  * The controllers of EtcdBackup and EtcdBackupSchedule: observe, plan, write status, act one step.
  *
  * Each run begins with `check`, which plans from cached reads and takes no step. `reconcile`
- * follows only if that plan has work. The archiver is the pod of spec.continuous, which stores the
- * cluster's log. An EtcdBackup's record is an annotation with its outcome
+ * follows only if that plan has work. An EtcdBackup's record is an annotation with its outcome
  * (src/operator/DESIGN.md#copies).
  */
 import { isDeepStrictEqual } from "node:util";

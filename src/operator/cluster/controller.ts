@@ -2,8 +2,7 @@
  * The EtcdCluster controller. A reconcile observes, plans, writes status and takes one step. See
  * src/operator/DESIGN.md#reconciles.
  *
- * To latch a decision is to write it to status before acting on it. The plan's step of kind `latch`
- * does only that.
+ * A step of kind `latch` only writes status.
  */
 
 import { isDeepStrictEqual } from "node:util";

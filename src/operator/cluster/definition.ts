@@ -2,8 +2,7 @@
  * Checks that the installed EtcdCluster CRD keeps the fields that the operator latches. See
  * src/operator/cluster/DESIGN.md#older-crds.
  *
- * "Definition" is the CRD. To latch a decision is to write it to status before acting on it. An
- * older CRD silently drops the fields that it does not know, so the operator would forget a
+ * An older CRD silently drops the fields that it does not know, so the operator would forget a
  * decision that it has acted on.
  */
 

@@ -1,9 +1,6 @@
 /**
  * The calls that the operator makes to members. Each call names the endpoint to use.
- *
- * A handover is a planned switch to a standby. It closes the cluster: the members refuse all
- * clients until it is reopened. An import replaces the old members of a running etcd with new Quoin
- * members. A seed is the first member of a restored cluster.
+ * Terms: src/operator/DESIGN.md#terms
  */
 import type { WantedAccess } from "../../backup/index.ts";
 

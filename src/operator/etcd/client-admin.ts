@@ -2,8 +2,9 @@
  * EtcdAdmin on the v3 client: one connection per member, kept while it is used.
  *
  * admin.ts has each method's contract. A page is a JSON document that a member serves over HTTP
- * without a login, such as /quoin/log. A handover closes a cluster to clients, so that a standby
- * can take over.
+ * without a login, such as /quoin/log.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";

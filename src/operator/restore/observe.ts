@@ -1,9 +1,10 @@
 /**
  * Reads the cluster, the backups and the Jobs that an EtcdRestore depends on.
  *
- * The source is the backup to restore. It is latched once the operator has written it to
- * status.source. A lookup is a Job that searches a storage for it. The safety backup saves the
- * current data before a restore in place.
+ * The source is the backup to restore. The operator latches it in status.source. The safety backup
+ * saves the current data before a restore in place.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { mayDelete } from "../backup/objects/jobs.ts";

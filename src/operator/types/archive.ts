@@ -1,9 +1,6 @@
 /**
  * Helpers for restores from the archive, which is a cluster's log as continuous backup stores it
  * (docs/concepts.md#the-archive).
- *
- * A target is the time, revision or log index up to which a restore replays the log. A history is
- * one unbroken line of that log. A standby keeps replaying another cluster's archive.
  */
 import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
 import type { EtcdCluster } from "./cluster.ts";

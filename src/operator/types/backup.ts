@@ -1,8 +1,7 @@
 /**
  * The resources EtcdBackup and EtcdBackupSchedule.
  *
- * An artifact is a backup's stored file. The archive is the log that spec.continuous stores. See
- * docs/concepts.md#backups.
+ * See docs/concepts.md#backups.
  */
 
 import { isDeepStrictEqual } from "node:util";

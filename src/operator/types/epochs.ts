@@ -1,10 +1,8 @@
 /**
  * Detects that the other side of a pair has taken over.
  *
- * A pair is two clusters, its sides, of which only one may serve. Before a side serves, it claims
- * the next epoch, a number like a Raft term, in the backup storage that both share. The archiver,
- * which is the pod that stores a side's log, reports the newest epoch there. Stored fields call an
- * epoch a turn. See src/operator/cluster/plan/pair/DESIGN.md#claims.
+ * A side's archiver reports the newest epoch in the storage that both share. See
+ * src/operator/cluster/plan/pair/DESIGN.md#claims.
  */
 import { type NewestEpoch, type Successor, storageOf } from "../../backup/index.ts";
 import type { EtcdBackupSchedule } from "./backup.ts";

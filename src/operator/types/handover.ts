@@ -1,10 +1,6 @@
 /**
  * Reads the fields of an EtcdCluster for a switchover. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
- *
- * In a handover, a cluster closes: its members refuse all clients. It then archives its last write,
- * and one standby takes over without a loss. To void a handover is to record in the storage that no
- * standby may take it. To reopen is to serve again. A successor is a standby that has taken over.
  */
 import type { ClusterHandover, Demotion } from "./generated/status.ts";
 

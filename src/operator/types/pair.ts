@@ -1,7 +1,6 @@
 /**
- * A pair is two clusters, its sides, of which one serves while the other is its standby. Before a
- * side serves, it claims the next epoch, a number like a Raft term, in their shared backup storage.
- * Stored fields call an epoch a turn. See src/operator/cluster/plan/pair/DESIGN.md#pairs.
+ * Reads spec.pair: the sides, the primary and the consents. See
+ * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  */
 
 import type { KubeObject } from "../runtime/objects.ts";

@@ -1,9 +1,6 @@
 /**
  * The phases of restores and recoveries, and the record of past restores.
- *
- * A seed is the first member of a restored cluster, and a Job fills its volume. A standby is a
- * restore that keeps replaying the archived log of another cluster, its source. To latch a value is
- * to write it to status before acting on it. See src/operator/DESIGN.md#terms.
+ * Terms: src/operator/DESIGN.md#terms
  */
 import type { PastRestore, PhaseTime, RestorePhase, Transition } from "./generated/status.ts";
 

@@ -31,7 +31,10 @@ export interface LatchedRestore extends Omit<BootstrapRestore, "ifNoBackup"> {
   readonly source: ArchiveTarget & { readonly location: SourceLocation };
 }
 
-/** The part of spec.tls.client or spec.tls.peer that says where certificates come from. */
+/**
+ * The part of spec.tls.client or spec.tls.peer that says where certificates come from: the operator's
+ * CA, a cert-manager issuer, or the user's Secrets.
+ */
 export type TlsSource = { readonly mode: TlsMode } & Pick<
   ClientTls,
   "issuerRef" | "secretRef" | "clientSecretRef" | "applicationSecretRef"

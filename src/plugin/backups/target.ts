@@ -1,7 +1,6 @@
 /**
  * Reads `--to` and `--history` of `kubectl quoin restore`. They choose the target, the state up to
- * which the archived log is replayed. A history is one unbroken line of that log, like a timeline
- * in PostgreSQL.
+ * which the archived log is replayed (docs/concepts.md#the-archive).
  */
 
 import type { ArchiveTarget } from "../../backup/index.ts";

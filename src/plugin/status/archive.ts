@@ -1,9 +1,7 @@
 /**
  * Formats what `kubectl quoin status` says about log archives and a standby.
  *
- * The archive is a cluster's log in the backup storage, and a standby replays another cluster's
- * archive. A proof replays the log from one backup to a later one, and compares the hashes. See
- * docs/concepts.md#the-archive.
+ * See docs/concepts.md#the-archive.
  */
 import {
   type ClusterStandby,

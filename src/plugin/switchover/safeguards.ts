@@ -2,8 +2,10 @@
  * Refusals that keep a switchover from ending on a side that cannot serve, or that lacks the
  * clients' writes.
  *
- * The side `from` is to hand its clients to `to`. A successor is a standby that has taken over. A
- * side is reopened if it serves again after it had closed for a handover.
+ * The side `from` is to hand its clients to `to`. A side is reopened if it serves again after it
+ * had closed for a handover.
+ *
+ * Terms: docs/concepts.md#standbys
  */
 
 import { standbySizeRefusal } from "../../operator/cluster/objects/index.ts";

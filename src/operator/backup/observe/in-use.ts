@@ -1,8 +1,9 @@
 /**
  * Lists the backups that running restores read. Nothing may delete those.
  *
- * The archiver is the pod of spec.continuous. It stores the log, takes snapshots of its own, called
- * bases, and deletes what is older than its window.
+ * Even the archiver must keep them, although it deletes what is older than its window.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { parseArtifactKey } from "../../../backup/index.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";

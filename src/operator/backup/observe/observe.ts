@@ -1,8 +1,9 @@
 /**
  * Reads the inputs of a backup's or a schedule's plan.
  *
- * The archiver is the pod of spec.continuous. A Job's report is the JSON in its pod's termination
- * message.
+ * A Job's report is the JSON in its pod's termination message.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { isFinalOrSafety, type JobReport, parseJobReport } from "../../../backup/index.ts";

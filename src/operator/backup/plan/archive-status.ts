@@ -2,9 +2,8 @@
  * Builds status.archive from the archiver's report, and its Events. Pure. See
  * ../DESIGN.md#archiver.
  *
- * The archiver is the pod that stores the cluster's log. Every write before `completeTime` can be
- * restored. docs/concepts.md#the-archive defines base, segment, history, gap and proof. A successor
- * is a standby that has taken over from this cluster.
+ * Every write before `completeTime` can be restored. docs/concepts.md#the-archive defines base,
+ * segment, history, gap and proof.
  */
 import type { ArchiverStatus, Gap, NewestEpoch } from "../../../backup/index.ts";
 import { timeText } from "../../runtime/index.ts";

@@ -1,8 +1,10 @@
 /**
  * Builds a schedule's status, including condition BackupReady. Pure.
  *
- * The archive is the log that spec.continuous stores. `parts` are the plans of spec.reverify,
- * spec.copy and spec.continuous. A cluster has handed over once a standby has taken its place.
+ * `parts` are the plans of spec.reverify, spec.copy and spec.continuous. A cluster has handed over
+ * once a standby has taken its place.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { timeText } from "../../runtime/index.ts";

@@ -2,8 +2,9 @@
  * The part of status that has to outlive the EtcdCluster. Every member's volume keeps a copy.
  *
  * A new EtcdCluster that adopts the volumes reads the record from there, and so keeps the defaults
- * and does not repeat a past restore. A lineage is a cluster's first token, which labels its
- * backups across restores. Its ancestors are the lineages whose backups it was restored from.
+ * and does not repeat a past restore.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import {
   type EtcdClusterStatus,

@@ -2,8 +2,8 @@
  * Decides whether data fits a cluster, and names the sizes to set. See
  * src/operator/cluster/plan/seed/DESIGN.md#the-size-of-a-restore.
  *
- * "Quota" is --quota-backend-bytes. By default the operator derives it from the volume size. The
- * source is the cluster whose backup or archive is loaded.
+ * By default the operator derives the quota from the volume size. The source is the cluster whose
+ * backup or archive is loaded.
  */
 
 import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";

@@ -1,8 +1,4 @@
-/**
- * Builds the objects of an import. See src/operator/cluster/plan/import/DESIGN.md#imports.
- *
- * An import moves a running etcd (the old members) to members of this operator (the new ones).
- */
+/** Builds the objects of an import. See src/operator/cluster/plan/import/DESIGN.md#imports. */
 
 import { controllerRef, type EtcdCluster, type Job } from "../../types/index.ts";
 import { digestOf } from "./digest.ts";

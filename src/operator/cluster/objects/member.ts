@@ -1,8 +1,6 @@
 /**
  * Builds a member's volume and StatefulSet.
- *
- * The seed is the first member, which the others join. The token is the generated
- * --initial-cluster-token that identifies one set of members and their data.
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { createHash } from "node:crypto";
 import { bootstrapCluster, parseInitialCluster } from "../../../core/membership/index.ts";

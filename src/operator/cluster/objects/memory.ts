@@ -2,8 +2,7 @@
  * The members' default resources. See src/operator/cluster/plan/sizes/DESIGN.md#memory.
  *
  * Without spec.resources, the memory request "follows the data": the operator raises it as the
- * database grows, and keeps the present value in status.memoryRequestMiB. "Quota" is
- * --quota-backend-bytes.
+ * database grows, and keeps the present value in status.memoryRequestMiB.
  */
 
 import type { EtcdCluster, V1ResourceRequirements } from "../../types/index.ts";

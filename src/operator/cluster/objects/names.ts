@@ -1,8 +1,6 @@
 /**
  * Names, labels and annotations of the objects that make up a cluster.
- *
- * The token is the generated --initial-cluster-token that identifies one set of members and their
- * data. The seed is the first member, which the others join.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

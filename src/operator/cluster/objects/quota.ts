@@ -1,8 +1,10 @@
 /**
  * Sizes of volumes, and the backend quota that fits them.
  *
- * "Quota" is --quota-backend-bytes. With spec.storage.maxSize (the ceiling), the operator grows the
- * volumes with the data, and keeps their size in status.grownSizeBytes.
+ * With spec.storage.maxSize (the ceiling), the operator grows the volumes with the data, and keeps
+ * their size in status.grownSizeBytes.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import type { EtcdCluster } from "../../types/index.ts";
 

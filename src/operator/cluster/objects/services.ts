@@ -2,8 +2,7 @@
  * Builds the Services that spec.clientService and spec.memberServices describe. See
  * src/operator/cluster/plan/DESIGN.md#services-for-clients.
  *
- * The token is the --initial-cluster-token of one set of members. A restore starts a new set with
- * another token, so the Services select by it.
+ * A restore starts new members with another token, so the Services select by the token.
  */
 import {
   type ClientServiceSpec,

@@ -2,10 +2,9 @@
  * Reads how the members serve each port, from status.tlsPorts and status.tls. See
  * src/operator/cluster/plan/tls/DESIGN.md#switching-tls.
  *
- * A source is where certificates come from: the operator's CA, a cert-manager issuer, or the user's
- * Secrets. The client port and the peer port each have one. While TLS is switched on or off, a port
- * passes through the stages Plain, BothPreferPlain, BothPreferTLS and TLS. In the middle two it
- * accepts both, and the name says which its URLs use.
+ * The client port and the peer port each have a source of certificates. While TLS is switched on or
+ * off, a port passes through the stages Plain, BothPreferPlain, BothPreferTLS and TLS. In the
+ * middle two it accepts both, and the name says which its URLs use.
  */
 
 import type { EtcdCluster, TlsPortStatus, TlsSource } from "../../types/index.ts";

@@ -1,9 +1,9 @@
 /**
  * Defines a cluster's TLS Secrets, the names in its certificates, and its TLS mounts and flags.
  *
- * A source is where certificates come from: the operator's CA, a cert-manager issuer, or the user's
- * Secrets. While a port changes its source, members trust the CAs of both. A leaf is a certificate
- * that is not a CA's.
+ * While a port changes its source of certificates, members trust the CAs of both.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import type { V1Volume, V1VolumeMount } from "@kubernetes/client-node";

@@ -2,9 +2,8 @@
  * Reads what handovers and demotions need. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  *
- * A handover closes a cluster to clients, so that its standby can take over without losing a write.
- * A demotion turns a cluster that has served into a standby. The members' "record" is the state of
- * the handover in their replicated store, which decides whether they are closed.
+ * The members' "record" is the state of the handover in their replicated store, which decides
+ * whether they are closed.
  */
 
 import { type HandoverStatus, handoverStatusMessage } from "../../../backup/index.ts";

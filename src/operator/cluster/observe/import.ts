@@ -1,7 +1,6 @@
 /**
  * Reads the Kubernetes objects that an import depends on, and matches the old members' answers.
- *
- * An import moves a running etcd (the old members) to members of this operator (the new ones).
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import type { EtcdStatus } from "../../etcd/index.ts";

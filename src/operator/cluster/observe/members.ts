@@ -1,9 +1,9 @@
 /**
  * Queries the members of one incarnation and joins their answers with their Kubernetes objects.
  *
- * An incarnation is the set of members that share one --initial-cluster-token (the token). A
- * cluster has two during a restore or recovery. A member's `probe` is its answer to the Status
- * call.
+ * A cluster has two incarnations during a restore or recovery.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { messageOf } from "../../../lib/caught.ts";

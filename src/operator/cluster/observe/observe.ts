@@ -1,9 +1,10 @@
 /**
  * Reads all the inputs of a cluster's plan from Kubernetes and from the members.
  *
- * An incarnation is the set of members that share one --initial-cluster-token (the token).
- * `present` is the one in status.clusterToken. `next` is the one that a restore or recovery builds
- * beside it.
+ * `present` is the incarnation in status.clusterToken. `next` is the one that a restore or recovery
+ * builds beside it.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import type { MemberUser } from "../../etcd/index.ts";

@@ -1,11 +1,6 @@
 /**
  * The result of observing a cluster, as plain records, so that planning needs no I/O.
- *
- * An incarnation is the set of members that share one --initial-cluster-token (the token). A
- * transition is a restore or a quorum recovery in progress. It builds a new incarnation, beginning
- * with one member, the seed. A standby is a cluster without members, whose Job replays another
- * cluster's archived log. An import moves a running etcd (the old members) to members of this
- * operator (the new ones). See src/operator/DESIGN.md#terms.
+ * Terms: src/operator/DESIGN.md#terms
  */
 import type { HandoverStatus, JobReport } from "../../../backup/index.ts";
 import type {

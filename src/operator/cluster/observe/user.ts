@@ -1,8 +1,9 @@
 /**
  * Reads the operator's own login, the EtcdUsers that depend on client TLS, and a seed's users.
  *
- * The seed is the first member of a restored or recovered cluster. The operator validates it before
- * clients can reach it.
+ * The operator validates a seed before clients can reach it.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { AccessDenied, type MemberUser, type SeedAccess } from "../../etcd/index.ts";
 import { KubeError, orUndefined } from "../../runtime/index.ts";

@@ -2,8 +2,9 @@
  * Reports a pod that admission or the scheduler keeps out, and how to fix that. These checks need
  * no quorum.
  *
- * A seed is the first member of a new, restored or recovered cluster. `observed.next` has the
- * members that a restore or recovery starts beside the present ones.
+ * `observed.next` has the members that a restore or recovery starts beside the present ones.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

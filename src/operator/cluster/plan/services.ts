@@ -2,8 +2,7 @@
  * Plans the Services for clients, and the addresses that the members' certificate needs for them.
  * See src/operator/cluster/plan/DESIGN.md#services-for-clients.
  *
- * To latch a value is to write it to status, from which later reconciles read it. A member Service
- * has a number and leads to one member, so that its address outlives that member.
+ * A member Service has a number and leads to one member, so that its address outlives that member.
  */
 import { isDeepStrictEqual } from "node:util";
 import {

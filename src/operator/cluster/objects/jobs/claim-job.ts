@@ -1,9 +1,7 @@
 /**
  * Builds the Job that claims a pair's epoch. See src/operator/cluster/plan/pair/DESIGN.md#claims.
  *
- * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
- * in which one side serves. A side claims it by writing an object to the backup storage. Members
- * serve only once their side has the newest epoch.
+ * Members serve only once their side has the newest epoch.
  */
 
 import { type EtcdCluster, type Job, otherSideOf, sideOf } from "../../../types/index.ts";

@@ -2,9 +2,7 @@
  * Names the claims of a pair's epochs, and passes them to pods. See
  * src/operator/cluster/plan/pair/DESIGN.md#claims.
  *
- * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
- * in which one side serves. A side claims it by writing an object to the backup storage. A claim
- * has an ID, so that repeating it takes no further epoch.
+ * A claim has an ID, so that repeating it takes no further epoch.
  */
 
 import type { V1EnvVar } from "@kubernetes/client-node";

@@ -1,9 +1,6 @@
 /**
  * Builds the Job that closes a cluster or opens it again. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
- *
- * A handover closes a cluster to clients, so that its standby can take over without losing a write.
- * To void a handover is to record in the storage that the standby may no longer take it.
  */
 import {
   type ClusterHandover,

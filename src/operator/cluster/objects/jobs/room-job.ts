@@ -2,9 +2,8 @@
  * Builds the Job `NAME-room`, which tests whether there is capacity for the pod of a standby's
  * first member. See src/operator/cluster/plan/pair/DESIGN.md#ready-to-take-over.
  *
- * A standby is a cluster without members, whose Job replays another cluster's archived log. The
- * source closes to clients as soon as the standby is ready to take over. So the operator finds out
- * beforehand whether admission and the scheduler would accept the member's pod.
+ * The source closes to clients as soon as the standby is ready to take over. So the operator finds
+ * out beforehand whether admission and the scheduler would accept the member's pod.
  */
 
 import { assert } from "../../../../lib/assert.ts";

@@ -2,9 +2,7 @@
  * Builds the Job that fills a seed's volume. Only this Job can form a cluster. See
  * src/operator/cluster/plan/forming/DESIGN.md#forming-a-cluster.
  *
- * The seed is the first member, which the others join. A standby is a cluster without members,
- * whose Job replays another cluster's archived log. That Job is this one: it runs until the standby
- * is promoted.
+ * For a standby, this Job replays the source's log, and runs until the promotion.
  */
 
 import type { WantedAccess } from "../../../../backup/index.ts";

@@ -1,8 +1,9 @@
 /**
  * Derives the access that a restored seed needs from an observation. Pure.
  *
- * The seed is the first member of a restored or recovered cluster. Its data may be from before
- * authentication was enabled, or may lack the operator's user.
+ * The seed's data may be from before authentication was enabled, or may lack the operator's user.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import type { WantedAccess } from "../../../../backup/index.ts";
 import { hasTls, operatorSecretName } from "../../objects/index.ts";

@@ -3,7 +3,7 @@
  * src/operator/cluster/plan/empty-start/DESIGN.md#empty-starts.
  *
  * An empty start is a new cluster that begins without data because the search for its backup found
- * nothing. A folder is the place in a storage that has the backups of one cluster name.
+ * nothing.
  */
 
 import {

@@ -1,8 +1,6 @@
 /**
  * Facts derived from an observation, and the constructors of plans. Every stage uses them.
- *
- * A stage is one function in the list in plan.ts. `observed.live` is the linearizable member list,
- * so it is set only while a quorum answers. A member's `probe` is its answer to the Status call.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

@@ -1,7 +1,9 @@
 /**
  * Decides from an observation which members are permanently lost, and why.
  *
- * The operator replaces a lost member. A member's `probe` is its answer to the Status call.
+ * The operator replaces a lost member.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { parseDuration } from "../../../../lib/text/duration.ts";
 import type { EtcdCluster, Replacing } from "../../../types/index.ts";

@@ -1,11 +1,6 @@
 /**
  * Starts status.transition, records its phases, and checks its seed.
- *
- * A transition is a restore or a quorum recovery in progress. It builds a new set of members with a
- * new --initial-cluster-token (an incarnation), beginning with one member, the seed. To latch a
- * decision is to write it to status before acting on it. A lineage is a cluster's first token,
- * which labels its backups across restores. Its ancestors are the lineages whose backups it was
- * restored from.
+ * Terms: src/operator/DESIGN.md#terms
  */
 import { neededRelease } from "../../../../backup/index.ts";
 import { binarySize } from "../../../../lib/text/sizes.ts";

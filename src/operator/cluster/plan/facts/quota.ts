@@ -1,7 +1,6 @@
 /**
  * Reports how much of the quota the data takes, and what to do before and after it is full.
- *
- * The quota is --quota-backend-bytes.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { fillsQuota } from "../../../../backup/index.ts";

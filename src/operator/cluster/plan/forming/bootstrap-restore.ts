@@ -2,11 +2,10 @@
  * Plans spec.bootstrap.restore. It has the phases of an in-place restore, except Switching, and
  * uses the cluster's own token and seed.
  *
- * status.transition records the restore and its phase: Restoring fills the volume of the first
- * member (the seed), Validating checks that member, and Growing adds the others. The operator
- * writes a member's --initial-cluster on its volume once the member may start. To latch a decision
- * is to write it to status before acting on it. A lookup is a Job that searches the backup storage,
- * which the operator cannot read itself.
+ * status.transition records the restore and its phase: Restoring fills the seed's volume,
+ * Validating checks that member, and Growing adds the others.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

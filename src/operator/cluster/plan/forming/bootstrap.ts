@@ -2,11 +2,7 @@
  * Forms a cluster of one member, or adopts existing volumes. See
  * src/operator/cluster/plan/forming/DESIGN.md#forming-a-cluster.
  *
- * The seed is the first member, which the others join. The token is the generated
- * --initial-cluster-token that identifies one set of members and their data. Foreign volumes have
- * the cluster's name and another token. The operator writes a member's --initial-cluster on its
- * volume once the member may start. To latch a decision is to write it to status before acting on
- * it.
+ * Foreign volumes have the cluster's name and another token.
  */
 
 import { changedCodes, parseArtifactKey } from "../../../../backup/index.ts";

@@ -1,8 +1,8 @@
 /**
- * Plans the phase Returning, which aborts an import. An import moves a running etcd (the old
- * members) to members of this operator (the new ones). The user aborts it by deleting the
+ * Plans the phase Returning, which aborts an import. The user aborts an import by deleting the
  * EtcdCluster. The operator then waits until the old members that it has removed are back, removes
  * the new members, and only then removes its finalizer.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { importFinalizer, sharesMembersWithEtcd } from "../../../types/index.ts";

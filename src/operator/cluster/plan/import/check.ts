@@ -2,8 +2,10 @@
  * Plans the phase Checking, which changes nothing in the old cluster.
  *
  * The old cluster is the running etcd that spec.bootstrap.import names. In mode Join, a learner
- * joins it once the checks pass. In mode Snapshot, a Job copies its data to the first member (the
- * seed) of a new cluster. To latch a decision is to write it to status before acting on it.
+ * joins it once the checks pass. In mode Snapshot, a Job copies its data to the seed of a new
+ * cluster.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { droppedAdvice, failureOf } from "../../../types/index.ts";

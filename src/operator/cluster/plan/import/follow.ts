@@ -2,9 +2,10 @@
  * Decides when a learner may vote beside the old members. For the first one, that is phase
  * Following.
  *
- * An import moves a running etcd (the old members) to members of this operator (the new ones). In
- * Following, the first new member copies the data as a learner. The operator compares that data,
+ * In Following, the first new member copies the data as a learner. The operator compares that data,
  * takes a backup, and waits for the user to set `takeOver`.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { optionsOf } from "../../../types/index.ts";

@@ -1,8 +1,6 @@
 /**
  * The order, health and leadership of the members while old and new ones share a cluster.
- *
- * An import moves a running etcd (the old members) to members of this operator (the new ones).
- * `observed.live` is the linearizable member list, so it is set only while a quorum answers.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { hostOf } from "../../../etcd/index.ts";

@@ -2,9 +2,8 @@
  * Records the phases of an import, and adds and removes its finalizer. See
  * src/operator/cluster/plan/import/DESIGN.md#imports.
  *
- * An import moves a running etcd (the old members) to members of this operator (the new ones). If
- * the EtcdCluster is deleted meanwhile, the finalizer lets the operator take its members out of the
- * old cluster first. To latch a decision is to write it to status before acting on it.
+ * If the EtcdCluster is deleted during the import, the finalizer lets the operator take its members
+ * out of the old cluster first.
  */
 
 import {

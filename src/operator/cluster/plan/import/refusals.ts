@@ -1,9 +1,10 @@
 /**
  * The conditions under which an import may begin. Each returns what the user has to do.
  *
- * An import moves a running etcd (the old members) to members of this operator (the new ones). In
- * mode Join, the new members join the old cluster. In mode Snapshot, they form a new one from a
+ * In mode Join, the new members join the old cluster. In mode Snapshot, they form a new one from a
  * copy of its data.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { hostOf } from "../../../etcd/index.ts";

@@ -1,9 +1,9 @@
 /**
  * Plans mode Snapshot, in which a seed Job pulls the data. The cluster then forms as any other.
  *
- * The old cluster is the running etcd that is imported. The seed is the first member, which the
- * others join. To latch a decision is to write it to status before acting on it.
  * status.import.movedRevision is a revision that the old cluster reached after the snapshot.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { filledSeed } from "../../../types/index.ts";

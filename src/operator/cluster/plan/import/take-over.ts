@@ -9,8 +9,6 @@
  * five. One old member stops, and the four that run still survive one failure. The stopped member
  * is then removed, and the next new one joins. The last old member is removed while it runs,
  * because no old pod is left through which it could add itself.
- *
- * An import moves a running etcd (the old members) to members of this operator (the new ones).
  */
 
 import { isDeepStrictEqual } from "node:util";

@@ -2,8 +2,7 @@
  * Finds the storage that the sides of a pair share. Pure. See
  * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  *
- * A pair is two clusters, its sides, of which one serves at a time. The other is its standby. They
- * coordinate only through the backup storage of their schedules.
+ * The sides coordinate only through the backup storage of their schedules.
  */
 
 import {

@@ -2,9 +2,10 @@
  * Parses spec.handover and spec.bootstrap. Pure.
  *
  * The result is the `Intent` of a cluster without spec.pair, whose user asks for each step of a
- * switchover by its own field. A handover closes a cluster to clients, so that its standby can take
- * over without losing a write. `promote` starts a standby without one, and `replaces` turns a
- * cluster that has served into a standby.
+ * switchover by its own field. `promote` starts a standby without a handover, and `replaces` turns
+ * a cluster that has served into a standby.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { editRemedy, isClosed, isHandedOver, usedTakeOver } from "../../../types/index.ts";

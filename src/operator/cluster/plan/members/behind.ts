@@ -1,7 +1,6 @@
 /**
  * Reports a member that runs, but does not catch up with the leader.
- *
- * A member's `probe` is its answer to the Status call.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { type Problem, standstillMs } from "../../../types/index.ts";

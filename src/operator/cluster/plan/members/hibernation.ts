@@ -1,9 +1,6 @@
 /**
  * Stops all members on request and starts them again. See
  * src/operator/cluster/plan/members/DESIGN.md#hibernation.
- *
- * To latch a decision is to write it to status before acting on it. A handover closes a cluster to
- * clients, so that its standby can take over without losing a write.
  */
 
 import {

@@ -3,8 +3,6 @@
  * --initial-cluster, and promotes it once it runs. See
  * src/operator/cluster/plan/members/DESIGN.md#scaling.
  *
- * The operator writes a member's --initial-cluster on its volume once the
- * member may start. To latch a decision is to write it to status before acting on it.
  * status.joining names the member that is being added. `member.peer` is its entry in the member
  * list, and `member.probe` its answer to Status.
  */

@@ -11,8 +11,6 @@
  *   is removed once d votes and a, b and d are all healthy.
  *
  * Until the removal, every reconcile nominates again, and drops a latch whose cause is gone.
- *
- * To latch a decision is to write it to status before acting on it.
  */
 
 import type { Replacing } from "../../../types/index.ts";

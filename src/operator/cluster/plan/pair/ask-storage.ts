@@ -2,11 +2,8 @@
  * Asks the storage which side of a pair may serve. See
  * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  *
- * A pair is two clusters, its sides, of which one serves at a time. A lookup is a Job that searches
- * the backup storage, which the operator cannot read itself. A side without members runs one, and
- * then restores its data, becomes the standby, or starts empty. status.pair.start records which. A
- * base is a full snapshot from which the archived log is replayed. The successor is the side that
- * has taken over from this one.
+ * A side without members runs a lookup, and then restores its data, becomes the standby, or starts
+ * empty. status.pair.start records which.
  */
 
 import { neededRelease } from "../../../../backup/index.ts";

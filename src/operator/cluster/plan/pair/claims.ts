@@ -3,11 +3,8 @@
  * reasons, such as status.turn and TurnLost, call an epoch a turn. See
  * src/operator/cluster/plan/pair/DESIGN.md#claims.
  *
- * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
- * in which one side serves. A side claims it by writing an object to the backup storage. To
- * overtake an epoch is to claim the next one although the other side has not handed over, which
- * needs the user's consent. The archiver is the schedule's pod that stores the cluster's log. It
- * also reports the newest epoch.
+ * To overtake an epoch is to claim the next one although the other side has not handed over, which
+ * needs the user's consent.
  */
 
 import { type NewestEpoch, neededRelease } from "../../../../backup/index.ts";

@@ -2,10 +2,8 @@
  * Plans a handover: follows the members' record, and runs the Job that closes or reopens them. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  *
- * A handover closes a cluster to clients, so that its standby can take over without losing a write.
  * The members' record is the state of the handover in their replicated store, and status.handover
- * follows it. To void a handover is to write to the storage that the standby may no longer take it.
- * With `ifVoided`, the cluster reopens only if that succeeds.
+ * follows it. With `ifVoided`, the cluster reopens only if the Job can void the handover.
  *
  * In status.handover, `stored` means that the storage has the cluster's last entry. `bumped` means
  * that the cluster had closed, and therefore raised its revision when it reopened.

@@ -9,9 +9,11 @@
  * So a side warns only if the value was set while that side existed, and asks it for a step that it
  * could take. It records every other value in status.settledConsents, and never warns of those.
  *
- * A pair is two clusters, its sides, of which one serves at a time. A consent is a value that the
- * user copies from a side's status, to allow a step that may lose writes. It contains the start of
- * that side's token (its --initial-cluster-token), or the ID of its handover.
+ * A consent is a value that the user copies from a side's status, to allow a step that may lose
+ * writes. It contains the start of that side's token (its --initial-cluster-token), or the ID of
+ * its handover.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

@@ -11,11 +11,6 @@
  * The grant must be fresh, because the other side may overtake it at any later time. There are
  * three exceptions to the claim: closed members, an image that is too old to claim, and a consent
  * or a forced promotion while the storage gives no answer.
- *
- * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered
- * period in which one side serves. A side claims it by writing an object to the backup storage. The
- * seed is the first member, which the others join. To latch a decision is to write it to status
- * before acting on it.
  */
 
 import { type ClaimedEpoch, neededRelease } from "../../../../backup/index.ts";

@@ -2,9 +2,7 @@
  * Describes a handover in status and in conditions. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  *
- * A handover closes a cluster to clients, so that its standby can take over without losing a write.
- * A Job runs it. To reopen the cluster, that Job first voids the handover: it writes to the storage
- * that the standby may no longer take it.
+ * A Job runs the handover. To reopen the cluster, that Job first voids the handover.
  */
 
 import { neededRelease } from "../../../../backup/index.ts";

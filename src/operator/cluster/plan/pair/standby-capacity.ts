@@ -2,9 +2,8 @@
  * Decides whether a standby could serve: its first member needs a pod, and its data a quota. See
  * src/operator/cluster/plan/pair/DESIGN.md#ready-to-take-over.
  *
- * A standby is a cluster without members, whose Job replays another cluster's archived log. In a
- * takeover, the source closes to clients as soon as the standby answers that it is ready. If the
- * standby's first member then got no pod, neither cluster would serve. The "capacity Job"
+ * In a takeover, the source closes to clients as soon as the standby answers that it is ready. If
+ * the standby's first member then got no pod, neither cluster would serve. The "capacity Job"
  * (`roomJob`) tests that beforehand, with a pod like the member's.
  */
 

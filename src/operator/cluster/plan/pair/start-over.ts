@@ -1,10 +1,9 @@
 /**
  * Gives up a side's members, so that it begins again from the storage.
  *
- * A pair is two clusters, its sides, of which one serves at a time. An epoch is a numbered period
- * in which one side serves. A side claims it by writing an object to the backup storage. If another
- * claim was first, the side's new members may not serve. To latch a decision is to write it to
- * status before acting on it.
+ * If another claim was first, the side's new members may not serve.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { seedJobName } from "../../objects/index.ts";

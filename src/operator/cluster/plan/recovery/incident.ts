@@ -4,8 +4,7 @@
  * src/operator/cluster/plan/recovery/DESIGN.md#quorum-recovery.
  *
  * A recovery forms a new cluster from one member's volume, the survivor. It can lose writes, so it
- * starts only once the user quotes the incident's ID in spec.quorumRecovery. A member's `probe` is
- * its answer to the Status call.
+ * starts only once the user quotes the incident's ID in spec.quorumRecovery.
  */
 
 import {

@@ -1,9 +1,7 @@
 /**
  * Advises a cluster that has no volume left. See src/operator/cluster/plan/DESIGN.md#remedies.
  *
- * A pair is two clusters, its sides, of which one serves at a time. A handover closes a cluster to
- * clients, so that its standby can take over without losing a write. Until a handover has ended, a
- * restore is refused, because the standby may serve.
+ * Until a handover has ended, a restore is refused, because the standby may serve.
  */
 
 import {

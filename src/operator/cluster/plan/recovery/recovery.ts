@@ -4,9 +4,7 @@
  * src/operator/cluster/plan/recovery/DESIGN.md#quorum-recovery.
  *
  * An incident is the record of a lost quorum in status, and the user consents by quoting its ID.
- * The survivor is the member whose volume is kept. It becomes the first member (the seed) of a
- * cluster with a new --initial-cluster-token (an incarnation). `observed.live` is the linearizable
- * member list, so it is set only while a quorum answers.
+ * The survivor is the member whose volume is kept.
  */
 
 import {

@@ -2,11 +2,8 @@
  * Builds a new incarnation for a restore or a recovery, validates it, and switches to it. The
  * phases are described in src/operator/cluster/plan/recovery/DESIGN.md#transitions.
  *
- * An incarnation is the set of members that share one --initial-cluster-token (the token). The new
- * one begins with one member, the seed. status.transition records the phase: Restoring fills the
- * seed's volume, Validating runs the seed alone, Switching stops the old members, and Growing adds
- * the others. The operator writes a member's --initial-cluster on its volume
- * once the member may start. To latch a decision is to write it to status before acting on it.
+ * status.transition records the phase: Restoring fills the seed's volume, Validating runs the seed
+ * alone, Switching stops the old members, and Growing adds the others.
  */
 
 import {

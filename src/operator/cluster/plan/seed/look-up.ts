@@ -2,9 +2,8 @@
  * Reads the outcome of a lookup from its Job, for a cluster and for an EtcdRestore. Pure. See
  * src/operator/cluster/plan/seed/DESIGN.md#lookups.
  *
- * A lookup is a Job that searches the backup storage, which the operator cannot read itself. It
- * reports a backup's manifest. If the storage has an archived log, it also reports the `point` up
- * to which that log is replayed on top of the backup (the base).
+ * The Job reports a backup's manifest. If the storage has an archived log, it also reports the
+ * `point` up to which that log is replayed on top of the backup (the base).
  */
 
 import { neededRelease, sizesOf } from "../../../../backup/index.ts";

@@ -2,8 +2,8 @@
  * Compares a restore's data with its cluster. See
  * src/operator/cluster/plan/seed/DESIGN.md#the-size-of-a-restore.
  *
- * The seed is the restore's first member. A Job fills its volume, and the operator then writes
- * `initialCluster` on the volume to let it start.
+ * A Job fills the seed's volume, and the operator then writes `initialCluster` on the volume to let
+ * it start.
  */
 
 import { type BackupSizes, sizesOf, volumeSizeFor } from "../../../../backup/index.ts";

@@ -3,8 +3,7 @@
  * asks, before clients reach it. See
  * src/operator/cluster/plan/seed/DESIGN.md#access-after-a-restore.
  *
- * The seed is the first member of a restore or a recovery (status.transition). Its data has the
- * users and passwords of the backup's time.
+ * The seed's data has the users and passwords of the backup's time.
  */
 
 import { quoted } from "../../../../lib/text/quoted.ts";

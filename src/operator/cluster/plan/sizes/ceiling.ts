@@ -2,8 +2,7 @@
  * Decides how far the volumes grow under spec.storage.maxSize. The stages in ../storage.ts then
  * grow them and the quota. See src/operator/cluster/plan/sizes/DESIGN.md#growth.
  *
- * The ceiling is spec.storage.maxSize, and the quota is --quota-backend-bytes. The seed is a new
- * cluster's first member.
+ * The ceiling is spec.storage.maxSize.
  */
 
 import { binarySize } from "../../../../lib/text/sizes.ts";

@@ -1,8 +1,9 @@
 /**
  * Plans the growth of volumes and of the default quota, and computes condition StorageReady.
  *
- * The quota is --quota-backend-bytes. Its default follows the volumes' size. A seed is the first
- * member of a new, restored or recovered cluster.
+ * The default quota follows the volumes' size.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import type { Condition, Problem, Reason } from "../../../types/index.ts";

@@ -1,7 +1,6 @@
 /**
  * Computes condition Available.
- *
- * `observed.live` is the linearizable member list, so it is set only while a quorum answers.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

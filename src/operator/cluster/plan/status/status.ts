@@ -1,8 +1,6 @@
 /**
  * Builds a cluster's status from the observation and the plan. Pure.
- *
- * `observed.live` is the linearizable member list, so it is set only while a quorum answers. A
- * member's `probe` is its answer to the Status call.
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import type { MemberDiskSpace } from "../../../etcd/index.ts";

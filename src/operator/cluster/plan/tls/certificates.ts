@@ -2,10 +2,9 @@
  * Plans the issuing and rotation of CAs and certificates. See
  * src/operator/cluster/plan/tls/DESIGN.md#certificates.
  *
- * A source is where certificates come from: the operator's CA, a cert-manager issuer, or the user's
- * Secrets. An authority is a CA, and a leaf is a certificate that it signs. A new CA is first added
- * to every ca.crt. It signs only after `rotationStepMs`, and the old CA is dropped once the new
- * leaves are as old.
+ * An authority is a CA, and a leaf is a certificate that it signs. A new CA is first added to every
+ * ca.crt. It signs only after `rotationStepMs`, and the old CA is dropped once the new leaves are
+ * as old.
  */
 import { parsePeriod } from "../../../../lib/text/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";

@@ -1,8 +1,9 @@
 /**
  * The conditions under which a switch of TLS may continue. Each returns what the user has to do.
  *
- * A switch turns TLS on or off, or changes its source. A source is where certificates come from:
- * the operator's CA, a cert-manager issuer, or the user's Secrets.
+ * A switch turns TLS on or off, or changes its source of certificates.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import { allowsUsage, isTrustedBy } from "../../../../pki/index.ts";

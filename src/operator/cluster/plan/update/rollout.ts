@@ -1,9 +1,9 @@
 /**
  * Tracks a rolling change: its progress, its failure, and which members it may restart.
  *
- * A template digest is a hash of the settings in the spec that affect a member's pod.
- * `facts.templateDigest` is the present spec's. A StatefulSet or pod with another one is stale. A
- * member's `probe` is its answer to the Status call.
+ * A StatefulSet or pod is stale if its digest is not `facts.templateDigest`.
+ *
+ * Terms: src/operator/DESIGN.md#terms
  */
 
 import {

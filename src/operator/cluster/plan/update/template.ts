@@ -2,9 +2,8 @@
  * Plans the members' StatefulSets and restarts: missing and edited ones, and rolling changes. See
  * src/operator/cluster/plan/update/DESIGN.md#rolling-changes.
  *
- * A template digest is a hash of the settings in the spec that affect a member's pod. A StatefulSet
- * or pod whose digest is not the spec's is stale. The StatefulSets use OnDelete, so the operator
- * updates one, and then deletes its pod.
+ * A StatefulSet or pod whose template digest is not the spec's is stale. The StatefulSets use
+ * OnDelete, so the operator updates one, and then deletes its pod.
  */
 
 import { type Problem, sharesMembersWithEtcd } from "../../../types/index.ts";
