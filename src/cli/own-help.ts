@@ -56,7 +56,7 @@ export function ownHelp(program: Program, path: readonly Step[]): string {
   return sections.join("\n");
 }
 
-function flagRow(spec: FlagSpec): Row {
+export function flagRow(spec: FlagSpec): Row {
   const value = spec.type === "bool" ? "" : `=${spec.placeholder ?? typeName(spec).toUpperCase()}`;
   const name = `${spec.short ? `-${spec.short}, ` : "    "}--${spec.name}${value}`;
   return [name, spec.usage + defaultOf(spec).replaceAll('"', "")];

@@ -1,4 +1,5 @@
 import { apiPages } from "./api-page.ts";
+import { backupPage, backupPagePath } from "./backup-page.ts";
 import { clusterDashboard, membersDashboard } from "./dashboards/cluster.ts";
 import { dashboardJson } from "./dashboards/grafana.ts";
 import { operatorDashboard } from "./dashboards/operator.ts";
@@ -20,6 +21,7 @@ export function generatedFiles(): Record<string, string> {
   return {
     "docs/flags.md": flagsPage(),
     "docs/metrics.md": metricsPage(),
+    [backupPagePath]: backupPage(),
     ...apiPages(definitions),
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),

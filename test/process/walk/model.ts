@@ -1,4 +1,4 @@
-// What docs/systemd.md promises under "Which cluster a backup is of", if every save has the same flags and
+// What docs/quoin-backup.md#which-cluster-a-backup-is-of promises, if every save has the same flags and
 // all members run the same program. It knows the story, and reads nothing of a manifest's origin.
 
 import assert from "node:assert/strict";
