@@ -1,4 +1,4 @@
-// The requests of a poll do not grow with the archive's age. docs/continuous-backup.md gives these counts.
+// The requests of a poll do not grow with the archive's age. src/backup/archive/DESIGN.md#requests-of-a-poll gives these counts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
