@@ -142,7 +142,7 @@ async function mistypeBucket({ shop }: Story): Promise<void> {
   );
   // A new bucket would let the cluster start empty.
   const text = (status?.problems ?? []).map((it) => it.message).join("\n");
-  assert.match(text.split(/create (?:the bucket|it)/i)[0] ?? "", /(check|correct).*name/i, text);
+  assert.match(text.split(/create (?:the bucket|it)/i)[0] ?? "", /(check|correct).*name/is, text);
   assert.deepEqual(await shop.pods(), []);
   await applyAlone(shop);
   await assertSound(shop, 1, "archived");

@@ -143,7 +143,7 @@ test(
     await granted("256Mi", 1);
     assert.match(
       await cluster.kubectl("get", "events"),
-      /request\b.* 1048576Mi.*Insufficient memory/,
+      /request\b.* 1048576Mi.*Insufficient memory/s,
     );
     t.diagnostic(`the member had restarted after ${secondsSince(startMs)}`);
   }),

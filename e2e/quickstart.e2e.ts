@@ -141,7 +141,10 @@ test(
     const refused = await cluster.reaches("Degraded", "True");
     assert.equal(condition(refused, "Degraded"), "True VolumesFound");
     const found = refused.status?.conditions?.find((it) => it.type === "Degraded");
-    assert.match(found?.message ?? "", /set spec.bootstrap.existingVolumes to Adopt .* or Discard/);
+    assert.match(
+      found?.message ?? "",
+      /set spec.bootstrap.existingVolumes to Adopt\n.* to Discard/,
+    );
     assert.equal((await cluster.pods()).length, 0);
 
     await cluster.patch({ bootstrap: { existingVolumes: "Adopt" } });

@@ -63,7 +63,7 @@ test(
     await backUp("large");
     await quoin("restore", copy.name, "--backup=large", "--size=500Mi", "--name=tight");
     const { status } = await restores.reaches("tight", "Failed");
-    assert.match(status?.message ?? "", /--size=1Gi.*110\.0 MiB.*100\.0 MiB/);
+    assert.match(status?.message ?? "", /110\.0 MiB.*100\.0 MiB.*--size=1Gi/s);
     assert.doesNotMatch(await orders.kubectl("get", "etcdclusters,pvc", "-o", "name"), /copy/);
   }),
 );

@@ -153,7 +153,7 @@ async function promoteAfterQuorumLoss(pair: Pair, t: TestContext): Promise<void>
   );
   await assert.rejects(
     plugin(shop, "recover", name, `--incident=${status?.incident?.id}`),
-    /no recovery.*lost the pair's epoch/,
+    /no recovery.*lost the pair's epoch/s,
   );
 
   await dr.archives(await writer.progress(dr.namespace));

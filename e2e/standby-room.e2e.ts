@@ -57,7 +57,7 @@ test(
     for (let i = 0; i < 22; i++) await client.kv.put(`data/${i}`, Buffer.alloc(mib, i));
     await assertStaysOpen();
     await standby.patch({ resources: null, etcdOptions: { quotaBackendBytes: 20 * mib } });
-    await warns(/quotaBackendBytes.*20\.0 MiB/);
+    await warns(/20\.0 MiB.*quotaBackendBytes/s);
     const isTold = async (): Promise<boolean> =>
       (await standby.kubectl("get", "pods", "-o", "json")).includes("TakeOver move");
     await until("the standby's pod to get the takeover", isTold, patienceSeconds);

@@ -120,14 +120,14 @@ export const replacedOutcome = {
 export const isObserved = ({ metadata, status }: EtcdCluster): boolean =>
   status?.observedGeneration === metadata.generation;
 
-/** What the operator does or waits for, as one line. */
+/** What the operator does or waits for. */
 export function activityOf(cluster: EtcdCluster): string {
   const progressing = conditionOf(cluster, "Progressing");
   if (progressing === undefined || !isObserved(cluster)) return "waiting for the operator";
   return `${progressing.reason}: ${progressing.message}`;
 }
 
-/** The cluster's problem as one line. Empty if it has none, or if `activityOf` shows it already. */
+/** The cluster's problem. Empty if it has none, or if `activityOf` shows it already. */
 export function problemLinesOf(cluster: EtcdCluster): string[] {
   const { status, reason, message } = conditionOf(cluster, "Degraded") ?? {};
   const isShown = message === conditionOf(cluster, "Progressing")?.message;

@@ -29,7 +29,7 @@ test("members that refuse the operator have a quorum: it asks for a user and cha
   assert.equal(condition(world, "Available")?.status, "True");
   const degraded = condition(world, "Degraded");
   assert.equal(degraded?.reason, "AccessDenied");
-  assert.match(degraded?.message ?? "", /user name is empty.*spec\.auth\.secretRef\.name/);
+  assert.match(degraded?.message ?? "", /user name is empty.*spec\.auth\.secretRef\.name/s);
   assert.deepEqual([status?.members, status?.leader], [before?.members, before?.leader]);
   assert.deepEqual(status?.endpoints, before?.endpoints);
 

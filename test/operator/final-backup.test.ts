@@ -38,7 +38,7 @@ test("a refused finalizer is reported, and the cluster does not count as ready",
   const after = refused?.("forbidden");
   assert.equal(after?.step, undefined);
   assert.equal(after?.status?.finalBackup?.ready, false);
-  assert.match(after?.notice?.message ?? "", /patch etcdclusters.*: forbidden$/);
+  assert.match(after?.notice?.message ?? "", /: forbidden\n.*patch etcdclusters/);
 });
 
 test("the schedule of another cluster is not used", () => {
@@ -56,7 +56,7 @@ test("the deletion of a hibernated cluster wakes it, unless it is paused or has 
     const paused = { ...cluster, spec: { ...cluster.spec, paused: true } };
     const { step, wakes, notice } = plan({ cluster: paused, schedule: schedule() });
     assert.deepEqual([step, wakes], [undefined, undefined]);
-    assert.match(notice?.message ?? "", /^remove spec.paused.*remove spec.finalBackup$/);
+    assert.match(notice?.message ?? "", /remove spec.paused.*remove spec.finalBackup$/s);
   }
 });
 

@@ -76,7 +76,7 @@ for (const when of ["with the change", "after the change"]) {
       world.edit({ replicas: to });
       const retry = to >= 3 ? "r" : "";
       assert.equal(order([...first, ...runWithQuorum(world)]), `r${"x".repeat(from - to)}${retry}`);
-      assert.match(degraded(world), to >= 3 ? /^MemberPending/ : /^TemplateFailed.*Insufficient/);
+      assert.match(degraded(world), to >= 3 ? /^MemberPending/ : /^TemplateFailed.*Insufficient/s);
       assert.doesNotMatch(degraded(world), /delete/);
     }
   });
@@ -115,7 +115,7 @@ test("plan() stops waiting for a restarted member that gets no pod", () => {
   assert.equal(order(run(world)), "");
   world.nowMs += 181_000;
   assert.equal(order(runWithQuorum(world)), "x");
-  assert.match(degraded(world), /^TemplateFailed.*it gets no pod/);
+  assert.match(degraded(world), /^TemplateFailed.*it gets no pod/s);
 });
 
 test("plan() offers no recovery for a failed template, and goes on when the member starts", () => {
@@ -124,7 +124,7 @@ test("plan() offers no recovery for a failed template, and goes on when the memb
   run(world);
   world.nowMs += 60_000;
   run(world);
-  assert.match(degraded(world), /^QuorumLost.*No recovery is offered.*take it back$/);
+  assert.match(degraded(world), /^QuorumLost.*No recovery is offered.*take it back$/s);
   world.edit({ quorumRecovery: { incident: world.cluster.status?.incident?.id ?? "" } });
   assert.deepEqual(run(world), []);
   world.badDigests.clear();
@@ -139,7 +139,7 @@ test("plan() does not advise deleting what another cluster owns", () => {
   const metadata = { name: "orders-peer-ca", ownerReferences: [owner] };
   world.putSecret({ apiVersion: "v1", kind: "Secret", metadata });
   run(world);
-  assert.match(degraded(world), /^NameConflict: choose another name.*EtcdCluster orders /);
+  assert.match(degraded(world), /^NameConflict: .*EtcdCluster orders .*choose another name/s);
   assert.doesNotMatch(degraded(world), /delete/);
 });
 
@@ -172,7 +172,7 @@ test("plan() lets a refused consent lapse when the failed change is corrected", 
     run(world);
     world.nowMs += 60_000;
     run(world);
-    assert.match(degraded(world), /No recovery is offered.*take it back$/);
+    assert.match(degraded(world), /No recovery is offered.*take it back$/s);
     const { incident } = world.cluster.status ?? {};
     assert.ok(incident);
     // The model's ids repeat.

@@ -110,7 +110,7 @@ test("a takeover reaches the pod, and an image that cannot take over is named", 
   const problem = 'promote holds "TakeOver x ns/a". Write IfSourceStopped or Force to promote.';
   world.report = { state: "Following", problem };
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: set spec.version .* Quoin 0.5/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*set spec.version .* Quoin 0.5/s);
   world.report = { state: "AwaitingHandover" };
   run(world);
   assert.match(world.says("Ready"), /^True AwaitingHandover/);
@@ -124,7 +124,7 @@ test("a standby that is its source's successor says how to get its own data", ()
   run(world);
   assert.match(
     world.says("Degraded"),
-    /^True StandbyFailing: add spec.pair.*location.cluster to ns\/a.* 40\b.* 267/,
+    /^True StandbyFailing: .* 40\b.* 267.*add spec.pair.*location.cluster to ns\/a/s,
   );
 });
 
@@ -146,7 +146,7 @@ test("a promotion changes only the pod's annotation, and then the cluster forms 
   run(world);
   world.nowMs += 3_600_000;
   run(world);
-  assert.match(world.says("Ready"), /^False AwaitingConsent: .*promote a --force/);
+  assert.match(world.says("Ready"), /^False AwaitingConsent: .*promote a --force/s);
   assert.match(world.says("Degraded"), /^False/);
   assert.deepEqual([world.ask(following), world.promote], [["annotate pod"], undefined]);
 
@@ -192,7 +192,7 @@ test("source.history replaces the Job and keeps the volume, and an old image say
   for (const job of world.jobs.values())
     job.report = { outcome: "Failed", reason: "InvalidConfig", message, seconds: {} };
   run(world);
-  assert.match(world.says("Degraded"), /too old.*source\.history/);
+  assert.match(world.says("Degraded"), /too old.*source\.history/s);
 });
 
 test("the kubelet can update the keys of a standby's pod", () => {
@@ -229,10 +229,10 @@ test("no member starts because standby is lost, or because promote comes back fr
   const { standby: _, ...plain } = following;
   for (const restore of [plain, undefined]) {
     assert.doesNotMatch(world.ask(restore).join(), /latch|Job|Claim/);
-    assert.match(world.says("Degraded"), /^True InvalidSpec: put .*standby back/);
+    assert.match(world.says("Degraded"), /^True InvalidSpec: .*put .*standby back/s);
   }
   const again = new StandbyWorld(promoted("Force"));
-  assert.match(again.says("Degraded"), /^True InvalidSpec: remove .*promote/);
+  assert.match(again.says("Degraded"), /^True InvalidSpec: .*remove .*promote/s);
   assert.equal(again.volumes.size, 0);
 
   const dropped = new World("a", { ...world.cluster.spec, bootstrap: { restore: plain } });
@@ -251,7 +251,7 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.reportedAt = undefined;
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
-  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket\..* logs/);
+  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket\n.* logs/);
   world.report = { state: "Following", problem: "HashKV differs.", replayedTime, source: "Live" };
   run(world);
   assert.match(world.says("Degraded"), /^True StandbyFailing: HashKV differs/);
@@ -319,5 +319,5 @@ test("a side of a pair is told how it can use source.history", async (t) => {
     standby: { ...observe().standby, ...told },
   }));
   await pair.operate(site);
-  assert.match(site.says("Degraded"), /StandbyFailing.*h2.*replace spec\.pair.*ns\/a/);
+  assert.match(site.says("Degraded"), /StandbyFailing.*h2.*replace spec\.pair.*ns\/a/s);
 });

@@ -51,7 +51,7 @@ test("plan() withdraws the offer of a recovery while members are scaled to 0 or 
   world.edit({ paused: true });
   const { status } = planWith(world, { edit: "stopped" });
   assert.doesNotMatch(JSON.stringify(status), /quorumRecovery|survivor/);
-  assert.match(status.incident?.message ?? "", /scaled to 0 by hand.*remove spec.paused/);
+  assert.match(status.incident?.message ?? "", /scaled to 0 by hand.*remove spec.paused/s);
   world.edit({ paused: false, quorumRecovery: { incident: id } });
   assert.equal(planWith(world, resumedNow(world)).step, undefined);
   assert.equal(planWith(world, {}).reason, "Recovering");

@@ -78,8 +78,8 @@ test("plan() grows full volumes without a quorum, unless the cluster is paused",
   run(world);
   world.nowMs += 60_000;
   run(world);
-  assert.match(told(world, "StorageReady"), /^False VolumeFull.*raise spec.storage.size/);
-  assert.match(told(world, "Degraded"), /Incident.*raise spec.storage.size/);
+  assert.match(told(world, "StorageReady"), /^False VolumeFull.*raise spec.storage.size/s);
+  assert.match(told(world, "Degraded"), /Incident.*make room .*VolumeFull/s);
   world.edit({ paused: true, storage: { size: "1Gi" } });
   assert.deepEqual(run(world), []);
   world.edit({ paused: false });
@@ -97,7 +97,10 @@ test("free space is a condition and a metric", async () => {
   Object.assign(volume, { freeBytes: 1000 });
   world.setStatus({ ...world.cluster.status, members: [] }); // Makes the figures due.
   run(world);
-  assert.match(told(world, "StorageReady"), new RegExp(`^False SpaceLow.* for ${member}: raise`));
+  assert.match(
+    told(world, "StorageReady"),
+    new RegExp(`^False SpaceLow.* for ${member}\\n.* raise`),
+  );
   const registry = new Registry();
   new ClusterMetrics(registry).show(world.cluster, world.cluster.status ?? {});
   assert.match(await registry.metrics(), /^quoin_cluster_volume_free_bytes.* 1000$/m);
@@ -170,7 +173,7 @@ test("the status shows the quota's use, warns from 80 %, and explains the alarm"
   assert.equal(world.cluster.status?.quota?.usedPercent, 93);
   assert.match(
     told(world, "Degraded"),
-    /^True DatabaseNearQuota.*100.0 MiB.*Automatic compaction is off/,
+    /^True DatabaseNearQuota.*100.0 MiB.*Automatic compaction is off/s,
   );
   assert.match(told(world, "StorageReady"), /^False DatabaseNearQuota/);
   assert.match(told(world, "Ready"), /^True/);
@@ -191,7 +194,7 @@ test("members that cannot compact for the quota get other advice, and their rest
   assert.match(told(world, "Degraded"), /History is compacted once/);
   world.compactedRevision = undefined;
   run(world);
-  assert.match(told(world, "Degraded"), /etcdctl compact .* needs Quoin 0.3 or later/);
+  assert.match(told(world, "Degraded"), /needs Quoin 0.3 or later.*etcdctl compact /s);
   world.compactedRevision = 400;
   world.dbSizeBytes = mebibyte;
   run(world);

@@ -13,6 +13,7 @@ import { buildStatus, type Plan, plan, type Step } from "../../src/operator/clus
 import type { EtcdClusterSpec, Service, Transition } from "../../src/operator/types/index.ts";
 import { harm } from "./losses.ts";
 import { playRestore } from "./restores.ts";
+import { checkMessages } from "./status/message-rules.ts";
 import { playTls, portsText } from "./tls-model.ts";
 import { Refused, World } from "./world.ts";
 
@@ -41,6 +42,7 @@ export function reconcile(world: World): { plan: Plan; refused?: string } {
   if (!isLatch) {
     const input = { plan: result, now: context.now, indexesAndSizesDue: false };
     const status = buildStatus(observed, context, input);
+    checkMessages({ ...observed.cluster, status }, result);
     if (JSON.stringify(status) !== JSON.stringify(world.cluster.status)) world.setStatus(status);
   }
   if (result.step !== undefined) {
@@ -150,7 +152,7 @@ function summary(world: World): string[] {
   return [
     `  = ${conditions.join(" ")}`,
     `  = members ${members.join(" ") || "none"}`,
-    ...(degraded?.status === "True" ? [`  = ${degraded.message}`] : []),
+    ...(degraded?.status === "True" ? resultLines(degraded.message) : []),
     ...transitionText(world),
   ];
 }
@@ -179,8 +181,10 @@ function certificateText(s: ObservedSecret, nowMs: number): string {
 function transitionText(world: World): string[] {
   const { transition } = world.cluster.status ?? {};
   if (transition === undefined) return [];
-  return [`  = ${transition.kind.toLowerCase()} ${transition.phase}: ${transition.message}`];
+  return resultLines(`${transition.kind.toLowerCase()} ${transition.phase}: ${transition.message}`);
 }
+
+const resultLines = (message: string): string[] => message.split("\n").map((it) => `  = ${it}`);
 
 /** Runs a story's commands and returns the text that its file should have. */
 export function playStory(text: string): string {

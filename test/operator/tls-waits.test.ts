@@ -69,7 +69,7 @@ test("plan() does not go to a default image that is older than the members'", ()
   const world = oldCluster("1.10.0");
   world.edit({ tls: own });
   assert.deepEqual(run(world), []);
-  assert.match(problem(world), /spec.version .*Quoin 0.2 .*quoin:1.10.0: /);
+  assert.match(problem(world), /spec.version .*Quoin 0.2 .*quoin:1.10.0$/);
 });
 
 test("plan() finishes an upgrade without its switch only if it has reached a member", () => {

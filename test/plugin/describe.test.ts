@@ -104,6 +104,8 @@ test("an incident's message is shown once, also beside a cause", (t) => {
     after(world, 600);
     const { cluster, nowMs } = world;
     const text = describeCluster({ cluster, schedules: [], backups: [], restores: [] }, nowMs);
-    assert.equal(text.split(cluster.status!.incident!.message).length, 2, text);
+    const indented = cluster.status!.incident!.message.replaceAll("\n", `\n${" ".repeat(15)}`);
+    assert.equal(text.split(indented).length, 2, text);
+    assert.equal(text.split("so writes fail").length, 2, text);
   }
 });

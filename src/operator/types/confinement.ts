@@ -4,6 +4,7 @@
  * src/operator/DESIGN.md#untrusted-namespaces.
  */
 import type { IssuerRef } from "./generated/spec.ts";
+import { explainStop } from "./remedy.ts";
 
 /** Where this is undefined, everything is allowed. */
 export interface Confinement {
@@ -27,7 +28,11 @@ export function issuerRefusal(
   const full = `${kind}/${issuer.name}`;
   const entry = kind === "ClusterIssuer.cert-manager.io" ? issuer.name : full;
   if (confinement.clusterIssuers.some((it) => it === entry || it === full)) return undefined;
-  return `name an Issuer of this namespace in the cluster's spec.tls, or have ${entry} added to the operator's --allowed-cluster-issuers: it writes no Certificate for ${full}`;
+  return explainStop(
+    `${full} is not in --allowed-cluster-issuers, so the operator writes no Certificate for it`,
+    "name an Issuer of this namespace in the cluster's spec.tls",
+    `have ${entry} added to that flag of the operator`,
+  );
 }
 
 export function serviceTypeRefusal(

@@ -9,6 +9,7 @@ import type { KubeObject } from "../runtime/objects.ts";
 import { annotationTargeted, hasTarget } from "./archive.ts";
 import { annotationEncrypted, type EtcdBackupSchedule } from "./backup.ts";
 import { conditionOf } from "./conditions.ts";
+import { advise, explain } from "./remedy.ts";
 
 interface NewerField {
   /** The first version whose CRDs have the field. */
@@ -101,7 +102,11 @@ export function droppedAdvice(object: KubeObject, ...fields: Field[]): string | 
     if (evidence === undefined) continue;
     const otherwise =
       evidence === lastApply ? "apply the manifest without it" : "remove the annotation";
-    return `apply the definitions of ${releaseWith(field)}, then this ${object.kind} again: ${evidence} shows that it has lost ${field}, which older definitions drop. If you removed it yourself, ${otherwise}`;
+    return explain(
+      `${evidence} shows that this ${object.kind} has lost ${field}, which older definitions drop`,
+      advise`To keep the field, apply the definitions of ${releaseWith(field)}, then this ${object.kind} again`,
+      advise`If you removed it yourself, ${otherwise}`,
+    ).message;
   }
   return undefined;
 }

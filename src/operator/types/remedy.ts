@@ -13,7 +13,9 @@ export type RepairName =
   /** Delete the seed's volume and its StatefulSet. */
   | "DeleteSeed"
   /** Find a backup of which no schedule knows. */
-  | "FindBackup";
+  | "FindBackup"
+  /** Any other step. Only its text says what to do. */
+  | "Manual";
 
 type FieldValue = string | boolean | readonly string[];
 
@@ -44,6 +46,9 @@ export const repairRemedy = (repair: RepairName, text: string, loses?: string): 
   text,
   loses,
 });
+
+export const manualRemedy = (text: string, loses?: string): Remedy =>
+  repairRemedy("Manual", text, loses);
 
 /** `cluster` is `<namespace>/<name>`. */
 export function commandRemedy(
@@ -87,7 +92,7 @@ function adviceOf(part: Part): Advice {
   return "message" in part ? part : { message: remedyText(part), remedies: [part] };
 }
 
-export function joinAdvice(parts: readonly Part[], separator = ""): Required<Advice> {
+function joinAdvice(parts: readonly Part[], separator = ""): Required<Advice> {
   const all = parts.map(adviceOf);
   return {
     message: all.map(({ message }) => message).join(separator),
@@ -96,8 +101,51 @@ export function joinAdvice(parts: readonly Part[], separator = ""): Required<Adv
 }
 
 /**
- * A template tag whose values may be remedies. Each is written into the message and added to
- * `remedies`, so that the two cannot disagree.
+ * A template tag for one choice, or a part of one. Its values may be remedies. Each is written into
+ * the text and added to `remedies`, so that the two cannot disagree.
  */
 export const advise = (texts: TemplateStringsArray, ...parts: Part[]): Required<Advice> =>
   joinAdvice(texts.flatMap((text, at) => [text, parts[at]]));
+
+/** A string is a fact, and an `Advice` is a choice. The other values are left out. */
+export type MessageLine = string | Advice | undefined | false;
+
+/** What is wrong. A table shows no more of a message. */
+export const firstLine = (message: string): string => message.split("\n", 1)[0] ?? "";
+
+const oneLine = (text: string): string => text.trim().replace(/\s*\n\s*/g, " ");
+
+const factLine = (fact: string): string => oneLine(fact).replace(/(?<![.!?])$/, ".");
+
+const canLose = ({ remedies = [] }: Advice): boolean => remedies.some((it) => it.loses);
+
+/**
+ * Lays out a message: what is wrong, then the facts, then the choices. Those that lose nothing come
+ * first, and the others keep their order. A choice has no full stop, because it may end with a
+ * command to copy.
+ *
+ * `summary` may quote a Job or Kubernetes, so all after its first sentence becomes a fact.
+ */
+export function explain(summary: string, ...lines: readonly MessageLine[]): Required<Advice> {
+  const [first = "", ...more] = oneLine(summary).split(/\. (?=[A-Z])/);
+  const facts = [more.join(". "), ...lines].flatMap((it) =>
+    typeof it === "string" && it !== "" ? factLine(it) : [],
+  );
+  const choices = lines
+    .filter((it) => typeof it === "object")
+    .sort((a, b) => Number(canLose(a)) - Number(canLose(b)))
+    .map((it) => ({ ...it, message: `- ${it.message.replaceAll("\n", "\n  ")}` }));
+  return joinAdvice([first.replace(/\.$/, ""), ...facts, ...choices], "\n");
+}
+
+/** The message for work that waits until the user takes one of these steps. None loses anything. */
+export const explainStop = (summary: string, ...steps: readonly string[]): string =>
+  explain(summary, ...steps.map((step, at) => advise`${at === 0 ? "To go on," : "Or"} ${step}`))
+    .message;
+
+/** Adds a last line to a finished message. */
+export const withLastLine = (message: string, note: string): string =>
+  `${message}\n${factLine(note)}`;
+
+/** Adds a last choice to a finished message. */
+export const withChoice = (message: string, choice: string): string => `${message}\n- ${choice}`;

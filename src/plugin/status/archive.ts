@@ -9,10 +9,10 @@ import {
   type EtcdCluster,
   isPrimary,
 } from "../../operator/types/index.ts";
-import { age, durationText } from "./table.ts";
+import { age, durationText, hanging } from "./table.ts";
 
 export const row = (name: string, text: string | false | undefined): string =>
-  text ? `  ${name.padEnd(12)} ${text}\n` : "";
+  text ? `  ${name.padEnd(12)} ${hanging(text, 15)}\n` : "";
 
 const unprovenTexts = {
   NoDrill: "none, because spec.verify is not Restore",

@@ -4,6 +4,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
+  firstLine,
   type Incident,
   lifeOf,
   type MemberStatus,
@@ -15,7 +16,7 @@ import { describeImport } from "../import/advice.ts";
 import { describeArchive, describeStandby, row } from "./archive.ts";
 import { describeAbandoned, describeHandover, describePair } from "./handover.ts";
 import { describeProblems } from "./problems.ts";
-import { age, durationText, indent, size, table } from "./table.ts";
+import { age, durationText, hanging, indent, size, table } from "./table.ts";
 
 /** Objects of one cluster. */
 export interface ClusterView {
@@ -137,19 +138,20 @@ function quota(status: EtcdCluster["status"]): string {
 }
 
 /**
- * Leaves out a condition's message if the list of problems, which is printed next, has it. That includes a
- * message that is a problem's with a cause in front, because that cause is listed as a problem too.
+ * Leaves out a condition's message if an earlier condition has it, or the list of problems, which is
+ * printed next. That includes a problem's message with its cause, because the cause is listed too.
  */
 function conditions(clusterStatus: EtcdCluster["status"], nowMs: number): string {
   const { conditions: all = [], problems = [] } = clusterStatus ?? {};
   // These two repeat what Ready says.
   const shown = all.filter(({ type }) => type !== "Reconciling" && type !== "Stalled");
-  const lines = shown.map(({ type, status, reason, message, lastTransitionTime }) => {
+  const lines = shown.map(({ type, status, reason, message, lastTransitionTime }, at) => {
     const since = `${status} ${reason}, for ${age(lastTransitionTime, nowMs)}`;
     const isListed = problems.some(
-      (it) => it.message === message || (it.reason === reason && message.endsWith(it.message)),
+      (it) => it.message === message || (it.reason === reason && message.includes(it.message)),
     );
-    return `  ${type.padEnd(12)} ${since}${message === "" || isListed ? "" : `: ${message}`}\n`;
+    const isRepeated = shown.slice(0, at).some((it) => it.message === message);
+    return row(type, message === "" || isListed || isRepeated ? since : `${since}: ${message}`);
   });
   return lines.join("");
 }
@@ -192,7 +194,7 @@ function transition({ status }: EtcdCluster, nowMs: number): string {
   const current = status?.transition;
   if (current === undefined || current.phase === "Completed" || current.phase === "Failed")
     return "";
-  const head = `${current.kind.toUpperCase()} IN PROGRESS, ${current.phase}: ${current.message ?? ""}\n`;
+  const head = `${current.kind.toUpperCase()} IN PROGRESS, ${current.phase}: ${hanging(current.message ?? "", 4)}\n`;
   return head + indent(phases(current.phases, nowMs));
 }
 
@@ -202,7 +204,7 @@ function phases(all: readonly PhaseTime[], nowMs: number): string {
       const endMs = completionTime === undefined ? nowMs : Date.parse(completionTime);
       const took = durationText((endMs - Date.parse(startTime)) / 1000);
       const time = completionTime === undefined ? `for ${took} now` : `took ${took}`;
-      return `${phase.padEnd(12)} ${time}${message === "" ? "" : `: ${message}`}\n`;
+      return `${phase.padEnd(12)} ${time}${message === "" ? "" : `: ${firstLine(message)}`}\n`;
     })
     .join("");
 }
@@ -228,7 +230,7 @@ export function describeIncident(current: Incident, nowMs: number): string {
     member.revision,
     member.name === current.survivor ? "a recovery would keep this member" : member.message,
   ]);
-  const head = `INCIDENT ${current.id}, for ${age(current.since, nowMs)}: ${current.message}\n`;
+  const head = `INCIDENT ${current.id}, for ${age(current.since, nowMs)}: ${hanging(current.message, 2)}\n`;
   const list = table(["MEMBER", "STATE", "LOG TERM/INDEX", "REVISION", ""], rows);
   return head + indent(list);
 }
@@ -271,7 +273,7 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
   const problems = all.flatMap((schedule) =>
     scheduleProblems(schedule).map(({ reason, message }) => {
       const runbook = runbookOf("schedule", reason);
-      return `  ${schedule.metadata.name}: ${message}${runbook === undefined ? "" : ` (${runbook})`}\n`;
+      return `  ${schedule.metadata.name}: ${hanging(message, 4)}${runbook === undefined ? "" : ` (${runbook})`}\n`;
     }),
   );
   return list + problems.join("");
@@ -314,7 +316,7 @@ function restores(all: readonly EtcdRestore[], nowMs: number): string {
       spec.mode,
       status?.phase ?? "Pending",
       age(metadata.creationTimestamp, nowMs),
-      status?.message,
+      status?.message && firstLine(status.message),
     ]);
   return table(["RESTORE", "MODE", "PHASE", "AGE", ""], rows);
 }

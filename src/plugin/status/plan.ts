@@ -29,7 +29,7 @@ import type { CommandLine } from "../commands/line.ts";
 import type { CommandContext } from "../context.ts";
 import { awaitedHandover } from "./archive.ts";
 import { describeAbandoned, handoverWork } from "./handover.ts";
-import { age, indent, jsonLine, table } from "./table.ts";
+import { age, hanging, indent, jsonLine, table } from "./table.ts";
 import { type Poll, watch } from "./watch.ts";
 
 const stepsShown = 8;
@@ -112,14 +112,19 @@ export function describePlan(
   ].join("\n");
 }
 
-const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}\n`;
+const row = (title: string, text: string): string => `${title.padEnd(12)} ${hanging(text, 13)}\n`;
+
+const withReason = (message = "", reason = ""): string => message.replace(/$/m, ` (${reason})`);
 
 function describeStep({ state, reason, message, problem }: NextStep): string {
   const unseen = "the operator, which has not seen the current spec yet; is it running?";
-  const step = row(stateTitles[state], state === "Unobserved" ? unseen : `${message} (${reason})`);
+  const step = row(
+    stateTitles[state],
+    state === "Unobserved" ? unseen : withReason(message, reason),
+  );
   if (problem === undefined) return step;
   const isRepeated = problem.message === message;
-  const cause = isRepeated ? "" : row("Problem", `${problem.message} (${problem.reason})`);
+  const cause = isRepeated ? "" : row("Problem", withReason(problem.message, problem.reason));
   return step + cause + (problem.runbook === undefined ? "" : row("What to do", problem.runbook));
 }
 

@@ -9,6 +9,10 @@ export const jsonLine = (document: object): string => `${JSON.stringify(document
 /** Indents every non-empty line. */
 export const indent = (text: string): string => text.replace(/^(?=.)/gm, "  ");
 
+/** Indents all lines of a message but the first, which follows a label. */
+export const hanging = (message: string, width: number): string =>
+  message.replaceAll("\n", `\n${" ".repeat(width)}`);
+
 const day = 86_400;
 
 /** Formats a duration, such as `45s`, `2m30s`, `12m`, `5h` or `3d`. */

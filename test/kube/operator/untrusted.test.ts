@@ -68,7 +68,7 @@ test("an import dials only the addresses of its namespace's running pods", { ski
     const degraded = conditionOf(await getCluster("confined"), "Degraded");
     return degraded?.reason === "ImportRefused" && degraded;
   });
-  assert.match(message, /old-0.old.kube-public.svc.*--untrusted-namespaces/);
+  assert.match(message, /old-0.old.kube-public.svc.*--untrusted-namespaces/s);
   assert.deepEqual(dialled(), []);
   await edit("confined", from("old-0.old.default.svc.corp.test", "127.0.9.2"));
   await until("the calls", async () => dialled().length > 1);

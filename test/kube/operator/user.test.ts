@@ -205,7 +205,7 @@ async function renewsAndHolds(): Promise<void> {
   await edit("aged", { tls: { client: { mode: "Disabled" } } });
   await until("the switch to wait for the user", async () => {
     const { message = "" } = conditionOf(await getCluster("aged"), "Degraded") ?? {};
-    return message.startsWith("replace EtcdUser shop by");
+    return message.includes("replace EtcdUser shop by");
   });
   await api.delete(resources.etcdUsers, "default", "shop");
   await api.delete(resources.etcdClusters, "default", "aged");

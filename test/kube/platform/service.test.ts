@@ -178,7 +178,7 @@ async function undeletable(): Promise<void> {
     await edit("kept", { memberServices: null, tls: { client: { allowPlaintext: true } } });
     const cluster = await settled("kept", 1);
     assert.equal(cluster.status?.tlsPorts?.client?.stage, "BothPreferTLS");
-    assert.match(conditionOf(cluster, "Degraded")?.message ?? "", /^delete Service kept-member-0,/);
+    assert.match(conditionOf(cluster, "Degraded")?.message ?? "", /delete Service kept-member-0,/);
   }
   await deletionSays(/not found/);
   await wake("kept");

@@ -122,7 +122,7 @@ test("a target reaches the seed Job as a point, in a new cluster and in place", 
     "restore past --in-place --location=s3://backups --to-revision=1 --name=gone --wait",
   );
   assert.deepEqual([code, /SafetyBackup/.test(text)], [1, false]);
-  assert.match(text, /Failed: TargetUnavailable: .*Nothing was changed/);
+  assert.match(text, /Failed: TargetUnavailable: .*Nothing was changed/s);
   await api.delete(resources.etcdClusters, "default", "past");
 });
 

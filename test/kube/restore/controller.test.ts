@@ -161,7 +161,7 @@ test("a restore that fails leaves the cluster as it was, and nothing behind", {
   restoreEnding = failing("HashMismatch");
   await api.create(resources.etcdRestores, restoreOf("safe", "r3"));
   const failed = await reaches("r3", "Failed");
-  assert.match(failed.status?.message ?? "", /No good.*not changed/);
+  assert.match(failed.status?.message ?? "", /No good.*not changed/s);
   await until("the leftovers to go", async () => {
     const left = [resources.volumes, resources.statefulSets, resources.jobs];
     const counts = await Promise.all(left.map(async (r) => (await owned(r, "safe")).length));
@@ -252,7 +252,7 @@ test("a new cluster is made from a backup, and outlives the request", {
   });
   await storeBackup("nightly");
   await until("the wrong credentials to be told", async () => {
-    return (await getRestore("r6")).status?.message?.includes("AccessDenied: No good.");
+    return (await getRestore("r6")).status?.message?.includes("AccessDenied: No good\n");
   });
   assert.equal(condition(await getCluster("copy"), "Degraded"), "True RestoreFailed");
   restoreEnding = succeeding;

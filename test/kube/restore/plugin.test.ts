@@ -28,7 +28,7 @@ test("--wait shows a wrong key, and a second restore corrects it", { skip }, asy
   );
   const restore =
     "restore orders --size=1Gi --replicas=1 --wait --timeout=2m --location=s3://backups";
-  const failure = /ArtifactMissing.*kubectl quoin backup list/;
+  const failure = /ArtifactMissing.*kubectl quoin backup list/s;
   assert.match((await quoin(`${restore}/wrong.db --name=guess`, failure)).text, failure);
   const { code, text } = await quoin(`${restore.replace("1Gi", "2Gi")}/right.db`);
   assert.match(text, /EtcdRestore guess continues.*Completed from s3:\/\/backups\/right.db/s);

@@ -46,7 +46,7 @@ test("a lost source without spec.pair says that its standby has taken over, befo
   assert.match(pair.site(a).says("Degraded"), /make sure that ns\/b neither serves/);
   pair.apply(a, { handover: { id: "h", standby: b, reopen: true } });
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /ns\/b has taken over.*--in-place$/);
+  assert.match(pair.site(a).says("Degraded"), /ns\/b has taken over.*--in-place$/s);
 });
 
 test("a standby without spec.pair that loses its volume after the takeover is led to a promotion", async () => {
@@ -54,7 +54,7 @@ test("a standby without spec.pair that loses its volume after the takeover is le
   await pair.until(() => pair.site(b).cluster.status?.transition?.phase === "Validating");
   loseAll(pair.site(b));
   await pair.wait(30);
-  assert.match(pair.site(b).says("Degraded"), /^True NobodyServes.* promote b --force$/);
+  assert.match(pair.site(b).says("Degraded"), /^True NobodyServes.* promote b --force$/s);
 });
 
 test("a side without a base of its present epoch is not advised to restore an earlier one", async () => {

@@ -80,6 +80,7 @@ export class User {
       return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
     }
     if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack;
+    if (remedy.repair === "Manual") return false;
     if (remedy.repair === "RunPod") return site.podsMax === 0;
     if (remedy.repair !== "FixJob" || site.bucket.isDown) return true;
     // The user removes only an obstacle that the status names.

@@ -24,19 +24,19 @@ const firstPeer =
 const survey = { reservedKeys: 0, hasV2Keys: false, isCertificateOptional: false, hosts: [] };
 
 const refusals: [RegExp, Harm][] = [
-  [/upgrade to etcd 3.5, or .* Snapshot: .* 3.4.37/, set({ oldStatus: { version: "3.4.37" } })],
+  [/3.4.37\n.*upgrade to etcd 3.5, or .* Snapshot/, set({ oldStatus: { version: "3.4.37" } })],
   [/downgrade to etcd 3.7/, set({ oldStatus: { version: "3.10.0" } })],
-  [/alarm disarm: .*NOSPACE/, set({ oldStatus: { alarms: ["NOSPACE"] } })],
+  [/NOSPACE\n.*alarm disarm/, set({ oldStatus: { alarms: ["NOSPACE"] } })],
   [/raise spec.storage.size from 1Gi/, set({ oldStatus: { dbSizeBytes: 2 ** 30 } })],
-  [/quotaBackendBytes .* 191 MiB/, set({ oldStatus: { dbUsedBytes: 2e8 } })],
+  [/ 191 MiB.*\n.*quotaBackendBytes/, set({ oldStatus: { dbUsedBytes: 2e8 } })],
   [
-    /spec.auth.secretRef.name: .*user name is empty/,
+    /user name is empty.*\n.*spec.auth.secretRef.name/,
     set({ oldCluster: { denied: "user name is empty" } }),
   ],
-  [/\.endpoints\b.*no quorum/, set({ oldCluster: { survey: undefined } })],
+  [/no quorum.*\n.*\.endpoints\b/, set({ oldCluster: { survey: undefined } })],
   [/v2-copy/, set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })],
   [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
-  [/peer ports, or .*: ECONNREFUSED/, set({ peerFault: "ECONNREFUSED" })],
+  [/ECONNREFUSED\n.*peer ports, or /, set({ peerFault: "ECONNREFUSED" })],
   [/is headless/, set({ serviceSpec: { clusterIP: "None" } })],
   [/needs a targetPort/, set({ serviceSpec: { ports: [{ port: 2379, targetPort: "etcd" }] } })],
   [/etcdctl member update old1/, firstPeer({ peerUrl: "http://localhost:2380" })],
@@ -49,12 +49,12 @@ const refusals: [RegExp, Harm][] = [
   [/replace http:..etcd.ns.svc:2379/, (w) => w.ask({ endpoints: ["http://etcd.ns.svc:2379"] })],
   [/spec.tls.client.mode to Secret/, (w) => w.ask({ endpoints: ["https://etcd-0:2379"] })],
   [/tlsSecretRef/, (w) => w.ask({ mode: "Snapshot", endpoints: ["https://etcd-0:2379"] })],
-  [/statefulSet to etcd:/, (w) => w.ask({ statefulSet: undefined })],
+  [/statefulSet to etcd$/, (w) => w.ask({ statefulSet: undefined })],
   [/no StatefulSet ectd/, (w) => w.ask({ statefulSet: "ectd" })],
   [/set spec.replicas to 3 or more/, (w) => w.edit({ replicas: 1 })],
   [/spec.tls.peer.mode to Disabled/, (w) => w.edit({ tls: { peer: { mode: "Operator" } } })],
   [/enableV2 only after/, (w) => w.edit({ etcdOptions: { enableV2: true } })],
-  [/ectd .* does not exist/, (w) => w.edit({ serviceAliases: ["ectd"] })],
+  [/ectd does not exist/, (w) => w.edit({ serviceAliases: ["ectd"] })],
 ];
 
 for (const [advice, harm] of refusals) {
@@ -86,7 +86,7 @@ test("the check refuses a certificate that works only with etcd", needsOpenssl, 
   w.observe = () => observed;
   const { problem } = reconcile(w).plan;
   assert.equal(problem?.reason, "ImportRefused");
-  assert.match(problem.message, /Secret own.*CN=weak.*1024 bits/);
+  assert.match(problem.message, /Secret own.*CN=weak.*1024 bits/s);
 });
 
 test("a failed check of the peer ports stays reported until it passes", () => {

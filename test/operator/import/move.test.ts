@@ -161,7 +161,7 @@ const holds: [string, (w: MixedWorld) => unknown, RegExp][] = [
   ["a failed backup", (w) => Object.assign(w, { backupPhase: "Failed" }), /delete EtcdBackup/],
   ["a route in one direction", (w) => Object.assign(w, { dials: false }), /resolve and reach/],
   ["data that grew", (w) => Object.assign(w.oldStatus, { dbUsedBytes: 2e8 }), /quotaBackendBytes/],
-  ["a stopped old member", (w) => w.crashed.add("etcd-1"), /etcd-1 to become healthy: start/],
+  ["a stopped old member", (w) => w.crashed.add("etcd-1"), /etcd-1 to become healthy\n.* start/],
 ];
 for (const [what, harm, advice] of holds) {
   test(`no new member votes after ${what}`, () => {
@@ -229,7 +229,7 @@ test("an abort can continue without an old member that does not return", () => {
   linger(w);
   assert.match(
     degraded(w),
-    /old member 3 of 3 .*#an-old-member-does-not-come-back.* remove its URL/,
+    /old member 3 of 3 .*#an-old-member-does-not-come-back.* remove its URL/s,
   );
   assert.doesNotMatch(degraded(w), /member add/);
   w.ask({ endpoints: w.cluster.spec.bootstrap?.import?.endpoints.slice(0, 2) });

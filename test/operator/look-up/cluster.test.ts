@@ -93,7 +93,10 @@ test("a repeated lookup names a refused pod once", (t) => {
   world.result = {};
   world.job = undefined;
   for (let i = 0; i < 3; i++) reconcile(world);
-  assert.match(world.problem, /^RestoreSourceMissing over quota(?!.*over quota).*Unreachable/);
+  assert.match(
+    world.problem,
+    /^RestoreSourceMissing ((?!over quota).)*Unreachable((?!over quota).)*over quota\.$/s,
+  );
 });
 
 test("no error, lost report or old result starts an empty cluster", () => {
@@ -112,7 +115,7 @@ test("no error, lost report or old result starts an empty cluster", () => {
     ],
     [{ report: { ...failure("NoVerifiedBackup"), empty: true } }, /NoVerifiedBackup: /],
     [{ report: ambiguous }, /AmbiguousSource: .*source.location.lineage/],
-    [{ report: keyless }, /KeyMissing: Add it to the Secret\. /],
+    [{ report: keyless }, /KeyMissing: Add it to the Secret\n/],
     [{ report: tooOld }, /image \S+ is too old/],
     [{ stuck: "ImagePullBackOff" }, /cannot search s3:\/\/b: ImagePullBackOff/],
     [{ state: "complete" }, /ended without a result/],
@@ -137,7 +140,7 @@ test("a refusal names fields and the plugin's command, and starts no empty clust
   world.result = { state: "failed", report: { ...failure("AmbiguousSource"), message } };
   run(world);
   const said =
-    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db. See kubectl quoin backup list, not --cluster-id.";
+    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db\nSee kubectl quoin backup list, not --cluster-id.";
   assert.ok(world.problem.includes(said), world.problem);
   assert.deepEqual([world.volumes.size, world.cluster.status?.startedEmpty], [0, undefined]);
 });
@@ -196,7 +199,7 @@ test("a damaged log is not answered with an older key, which would replay the sa
   world.result = { report: { ...found, point: { history: "h1", targetIndex: 90 } } };
   world.restoreResult = "HashMismatch";
   run(world);
-  assert.match(world.problem, /^RestoreFailed HashMismatch: .*an earlier targetTime/);
+  assert.match(world.problem, /^RestoreFailed HashMismatch: .*an earlier targetTime/s);
 });
 
 test("a restore in place of the waiting cluster ends its lookup", () => {

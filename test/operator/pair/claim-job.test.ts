@@ -60,7 +60,7 @@ test("a side that was started by consent and cannot claim is Critical once the o
   pair.site(a).podObstacle = podObstacles.refused;
   adopt(pair, pair.site(a));
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /TurnNotClaimed.*limits\.memory/);
+  assert.match(pair.site(a).says("Degraded"), /TurnNotClaimed.*limits\.memory/s);
   pair.consent(a, pair.advised(a, "force"));
   await pair.wait(130);
   assert.equal(severityOf(pair, a, "TurnNotClaimed"), "Warning");
@@ -116,7 +116,7 @@ test("a side without an epoch gets one after a damaged claim by switching over a
   const { turn: _, ...status } = site.cluster.status ?? {};
   site.setStatus(status);
   await pair.wait(61);
-  assert.match(site.says("Degraded"), /^True TurnNotClaimed.*switch over and back/);
+  assert.match(site.says("Degraded"), /^True TurnNotClaimed.*switch over and back/s);
   for (const primary of [b, a]) {
     pair.sync(primary);
     await pair.assertServedBy(primary);

@@ -50,7 +50,7 @@ test("an abandoned forced side overtakes a later restore, whose writes stay unti
     await pair.wait(60);
     const { all } = await pair.bucket.epochs();
     assert.deepEqual([all.map(({ side }) => side), serving(pair)], [[a, a, b], sides]);
-    assert.match(pair.site(a).says("Degraded"), /TurnLost.*the writes that ns\/b lacks/);
+    assert.match(pair.site(a).says("Degraded"), /TurnLost.*the writes that ns\/b lacks/s);
     if (isDeleted) {
       pair.delete(a);
       pair.apply(a, manifest(a));
@@ -220,7 +220,10 @@ test("a side that has lost its epoch closes only for its own spec, and reopens b
   const pair = await started();
   await promote(pair);
   assert.deepEqual([serving(pair), severityOf(pair, a, "TurnLost")], [sides, "Critical"]);
-  assert.match(pair.site(a).says("Degraded"), /still takes writes.*primary to ns\/a on BOTH sides/);
+  assert.match(
+    pair.site(a).says("Degraded"),
+    /still takes writes.*primary to ns\/a on BOTH sides/s,
+  );
   for (const primary of [b, a]) {
     pair.apply(a, manifest(primary));
     await pair.settle();

@@ -21,7 +21,7 @@ async function keptClosed(): Promise<Pair> {
   const pair = await settled();
   pair.sync(b, { keepClosed: true });
   await pair.settle();
-  assert.match(pair.site(a).says("Progressing"), /Closed.*remove spec.pair.keepClosed/);
+  assert.match(pair.site(a).says("Progressing"), /Closed.*remove spec.pair.keepClosed/s);
   return pair;
 }
 
@@ -105,7 +105,7 @@ test("a new handover and takeOver only give a warning that names the field to se
   await pair.settle();
   assert.ok(pair.site(a).serves);
   for (const site of pair.sites.values()) {
-    assert.match(site.says("Degraded"), /^True HandoverBlocked.*spec.pair.primary to ns\/b/);
+    assert.match(site.says("Degraded"), /^True HandoverBlocked.*spec.pair.primary to ns\/b/s);
     assert.match(site.says("Ready"), /^True/);
   }
 });

@@ -89,7 +89,7 @@ test("a hibernated source says that it has to wake for a switchover", async () =
   assert.match(pair.site(a).says("Ready"), /^True Hibernated/);
   pair.sync(b);
   await pair.settle();
-  assert.match(pair.site(a).says("Ready"), /^False HandoverBlocked.*hibernation.enabled to false/);
+  assert.match(pair.site(a).says("Ready"), /^False HandoverBlocked.*hibernation.enabled to false/s);
   assert.match(pair.site(b).says("Ready"), /is not hibernated/);
   pair.apply(a, { hibernation: { enabled: false } });
   await pair.assertServedBy(b);
@@ -291,7 +291,7 @@ test("a side that loses spec.pair while it restores does not start empty", async
   await pair.until(() => pair.site(a).cluster.status?.pair?.start === "Restore");
   pair.apply(a, noPair);
   await pair.settle();
-  assert.match(pair.site(a).says("Stalled"), /^True InvalidSpec: put spec.pair back/);
+  assert.match(pair.site(a).says("Stalled"), /^True InvalidSpec: .*put spec.pair back/s);
   pair.sync(a);
   await pair.assertServedBy(a);
 });
@@ -330,7 +330,7 @@ test("a source with wrong sides goes on serving", async () => {
   const pair = await started();
   pair.sync(b, { sides: ["other/a", b] });
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: put ns\/a into/);
+  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: .*put ns\/a into/s);
   assert.ok(pair.site(a).serves);
 });
 
@@ -338,7 +338,7 @@ test("a source whose image is too old for spec.pair says so after its handover",
   const pair = await closed();
   pair.site(a).isTooOld = true;
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: set spec.version/);
+  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: .*set spec.version/s);
   assert.equal(pair.advised(a, "reopen"), undefined);
 });
 

@@ -166,7 +166,7 @@ for (const [replicas, count] of [
     const members = deleteNodes(world, count);
     passMinutes(operator, 9);
     assert.deepEqual(votersOf(world).sort(), voters);
-    assert.match(told(world, "Degraded"), /^True NodeUnreachable: .*gone.*gracePeriod/);
+    assert.match(told(world, "Degraded"), /^True NodeUnreachable: .*gone.*gracePeriod/s);
     assert.deepEqual(reasonsOf(world), ["NodeUnreachable"]);
     operator.settle();
     assertReplaced(world, members);
@@ -205,7 +205,7 @@ const waits: [string, Partial<Platform>, (world: Platform) => void, RegExp][] = 
     "without the rights",
     { mayReadVolumes: false },
     (it) => deleteNodes(it, 1),
-    /MemberPending.*delete pvc/,
+    /MemberPending.*delete pvc/s,
   ],
   ["if a majority's nodes are gone", {}, (it) => deleteNodes(it, 2), /QuorumLost/],
   [
@@ -215,7 +215,7 @@ const waits: [string, Partial<Platform>, (world: Platform) => void, RegExp][] = 
       world.edit({ repair: { automatic: false } });
       deleteNodes(world, 1);
     },
-    /MemberLost.*spec.repair.automatic/,
+    /MemberLost.*spec.repair.automatic/s,
   ],
   [
     "if a zone with network disks has no node left",
@@ -338,7 +338,7 @@ test("a recovery keeps a disk whose node exists, although its member does not ru
   harm(world, last, "evicted");
   passMinutes(operator, 5);
   assert.equal(world.cluster.status?.incident?.survivor, last);
-  assert.match(problemsOf(world).join("\n"), new RegExp(`MemberPending: ${last} .*make room`));
+  assert.match(problemsOf(world).join("\n"), new RegExp(`MemberPending: ${last} .*make room`, "s"));
 });
 
 for (const replicas of [1, 3]) {

@@ -39,7 +39,7 @@ const evictLast = (world: Platform): void =>
 test("requests rise only if the ResourceQuota holds all of them, and backup Jobs", () => {
   const [world, operator] = filled(20, { policy: { quota: { requests: 3 * 512 } } });
   assert.equal(granted(world), "256,256,256");
-  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*256Mi of requests.memory/);
+  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*256Mi of requests.memory/s);
   world.policy = { quota: { requests: 3 * 512 + 256 } };
   operator.settle();
   assert.equal(granted(world), "512,512,512");
@@ -115,7 +115,7 @@ for (const [driver, cause, restarts] of [
     operator.settle(120_000);
     assert.match(told(world, "Degraded"), /^False/);
     operator.settle();
-    assert.match(told(world, "Degraded"), /^True GrowthStuck: .*maxSize back to 1Gi/);
+    assert.match(told(world, "Degraded"), /^True GrowthStuck: .*maxSize back to 1Gi/s);
     assert.match(told(world, "Degraded"), cause);
     assert.equal(count(operator, "delete Pod"), restarts);
     world.edit({ storage: { ...growing, maxSize: "1Gi" } });
@@ -158,5 +158,5 @@ test("a new operator restarts no member for an older operator's expansion", () =
   for (const volume of world.volumes.values()) volume.enlargedAt = undefined;
   operator.settle();
   assert.equal(count(operator, "delete Pod"), 0);
-  assert.match(told(world, "Degraded"), /^True GrowthStuck: .*kubectl quoin restart/);
+  assert.match(told(world, "Degraded"), /^True GrowthStuck: .*kubectl quoin restart/s);
 });

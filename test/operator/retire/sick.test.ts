@@ -32,7 +32,7 @@ test("a sick member shows in the status and in the plugin, and stays if it recov
   assert.deepEqual([shown()?.sick, shown()?.healthy], [{ cause: "DiskHung", since }, false]);
   assert.match(
     told(world, "Degraded"),
-    /^True MemberSick: .*DiskHung since .*2 of 3 members serve/,
+    /^True MemberSick: .*DiskHung since .*2 of 3 members serve/s,
   );
   const view = { cluster: world.cluster, schedules: [], backups: [], restores: [] };
   assert.match(describeCluster(view, world.nowMs), /member-sick\.md.*SICK \(DiskHung\)/s);
@@ -58,7 +58,7 @@ test("a slow member serves until its replacement votes", () => {
   const world = formed();
   const member = sicken(world, "DiskSlow");
   run(world);
-  assert.match(told(world, "Degraded"), /^True MemberSick: .*3 of 3 members serve/);
+  assert.match(told(world, "Degraded"), /^True MemberSick: .*3 of 3 members serve/s);
   assert.match(told(world, "Ready"), /^True/);
   assert.deepEqual(changes(after(world, grace)), ["memberAdd", "memberPromote", "memberRemove"]);
   assert.equal(world.volumes.get(member)?.lost, "Sick");
@@ -129,7 +129,7 @@ test("an opt-out that an older definition has dropped still holds", () => {
     world.cluster = { ...world.cluster, metadata: { ...world.cluster.metadata, annotations } };
     sicken(world, "DiskHung");
     assert.deepEqual(after(world, grace), []);
-    assert.match(told(world, "Degraded"), /not replaced.*definitions .*Quoin 0.6/);
+    assert.match(told(world, "Degraded"), /not replaced.*definitions .*Quoin 0.6/s);
   }
 });
 

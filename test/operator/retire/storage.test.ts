@@ -81,7 +81,7 @@ test("a size that the data does not fit changes nothing, and a repair keeps the 
   world.dbSizeBytes = 80 * mebibyte;
   run(world);
   assert.deepEqual(change(world, "500Mi", "fast"), []);
-  assert.match(told(world, "Degraded"), /^True SizeRefused: .*spec.storage.size.* 1Gi/);
+  assert.match(told(world, "Degraded"), /^True SizeRefused: .*spec.storage.size.* 1Gi/s);
   assert.match(told(world, "Stalled"), /^True SizeRefused/);
   harm(world, "leader", "emptied");
   run(world);
@@ -197,7 +197,7 @@ test("the status says why a repair waits for a class that binds nothing", () => 
   run(world);
   assert.match(
     told(world, "Degraded"),
-    /^True MemberLost: .*is joining, but .* does not start \(Unschedulable\)$/,
+    /^True MemberLost: .*is joining, but .* does not start \(Unschedulable\)/s,
   );
   change(world, "1Gi");
   assert.match(told(world, "Ready"), /^True/);

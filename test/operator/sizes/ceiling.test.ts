@@ -26,7 +26,7 @@ test("volumes and quota double at half of the quota, up to the ceiling", () => {
     [102, 103, 300, 900].map((it) => sizesAt(world, it)),
     ["1Gi 205", "2Gi 410", "4Gi 819", "5Gi 1024"],
   );
-  assert.match(told(world, "Degraded"), /DatabaseNearQuota.*raise spec.storage.maxSize/);
+  assert.match(told(world, "Degraded"), /DatabaseNearQuota.*raise spec.storage.maxSize/s);
 });
 
 test("the quota waits for the last volume's capacity", () => {
@@ -60,7 +60,7 @@ test("a lower ceiling shrinks the volumes once the data fits, and for good", () 
   sizesAt(world, 300);
   world.edit({ storage: { size: "1Gi", maxSize: "1Gi" } });
   assert.deepEqual(changes(run(world)), []);
-  assert.match(told(world, "Degraded"), /^True SizeRefused: raise spec.storage.maxSize/);
+  assert.match(told(world, "Degraded"), /^True SizeRefused: .*raise spec.storage.maxSize/s);
   assert.equal(sizesAt(world, 10), "1Gi 205");
   world.edit({ storage });
   assert.deepEqual(run(world), []);
@@ -72,7 +72,7 @@ test("a new cluster tries larger volumes for a backup that does not fit", () => 
   playRestore(world, "backup", ["b"]);
   world.restoreResult = "NotEnoughSpace";
   assert.equal(sizesAt(world, 1), "5Gi 1024");
-  assert.match(told(world, "Degraded"), /^True RestoreFailed.*raise spec.storage.maxSize/);
+  assert.match(told(world, "Degraded"), /^True RestoreFailed.*raise spec.storage.maxSize/s);
 });
 
 test("removing the ceiling ends a growth that the class refuses", () => {

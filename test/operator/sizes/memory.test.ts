@@ -54,7 +54,7 @@ test("a request that is not granted is reported, and no new pod gets it", () => 
   const world = formed({ storage });
   world.nodeMemoryMiB = 512;
   assert.deepEqual(changes(fill(world, 300)), []);
-  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*1024Mi.*Deferred/);
+  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*1024Mi.*Deferred/s);
   assert.match(told(world, "Ready"), /^True/);
   assert.equal(templates(world), "256Mi,256Mi,256Mi");
   world.nodeMemoryMiB = 1024;
@@ -88,7 +88,7 @@ test("a raised request that cannot be scheduled is reverted, and reaches no othe
   assert.equal(templates(world), "256Mi,256Mi,256Mi");
   assert.equal(new Set(steps.filter((it) => it.includes("delete Pod"))).size, 1);
   assert.equal(granted(world), "256,256,256");
-  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*Insufficient memory/);
+  assert.match(told(world, "Degraded"), /^True MemoryNotGranted: .*Insufficient memory/s);
   assert.deepEqual(fill(world, 600), []);
 });
 

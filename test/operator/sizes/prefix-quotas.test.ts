@@ -75,7 +75,10 @@ test("a rollback is refused once the cluster has had a quota, even one set by ha
   for (const world of [plain, limited]) world.edit({ version: "0.7.0" });
   assert.equal(changes(run(plain)).length, 3);
   assert.deepEqual(run(limited), []);
-  assert.match(told(limited, "Degraded"), /^True InvalidSpec: set spec.version back.*quoin:0.7.0/);
+  assert.match(
+    told(limited, "Degraded"),
+    /^True InvalidSpec: .*quoin:0.7.0.*set spec.version back/s,
+  );
 });
 
 test("a member whose image is too old for its data is not lost", () => {

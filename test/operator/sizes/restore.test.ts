@@ -6,7 +6,9 @@ import type { BackupSizes, JobReport } from "../../../src/backup/index.ts";
 import { buildSeedJob, sizeRefusal } from "../../../src/operator/cluster/objects/index.ts";
 import type { Observed, ObservedMember } from "../../../src/operator/cluster/observe/index.ts";
 import { findPodFault } from "../../../src/operator/cluster/observe/workloads/events.ts";
+import type { Facts } from "../../../src/operator/cluster/plan/facts/facts.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
+import { podProblem } from "../../../src/operator/cluster/plan/pod-waits.ts";
 import type { KubeApi } from "../../../src/operator/runtime/index.ts";
 import type { EtcdClusterSpec, Job } from "../../../src/operator/types/index.ts";
 import { manifest } from "../backup-records.ts";
@@ -82,7 +84,7 @@ test("a known size is refused before there is a volume, and the named size is en
   const world = new RestoringWorld(sized(110));
   assert.match(
     world.outcome(),
-    /^True RestoreFailed: set spec.storage.size to 1Gi: .*110.0 MiB.*100.0 MiB/,
+    /^True RestoreFailed: .*110.0 MiB.*100.0 MiB.*set spec.storage.size to 1Gi/s,
   );
   assert.deepEqual([world.volumes.size, world.jobRequests], [0, []]);
   world.edit({ storage: { size: "1Gi" } });
@@ -97,7 +99,7 @@ test("data that only the Job can count is refused before a member starts", () =>
   ] as const) {
     const world = new RestoringWorld({ snapshotBytes: 4096 });
     world.counted = { liveBytes: 110 * mebibyte };
-    assert.match(world.outcome(), /^True RestoreFailed: set spec.storage.size to 1Gi/);
+    assert.match(world.outcome(), /^True RestoreFailed: .*set spec.storage.size to 1Gi/s);
     assert.equal(world.sets.size, 0);
     world.edit(change);
     for (let i = 0; i < 100 && world.sets.size === 0; i++) run(world, [], 1);
@@ -123,7 +125,7 @@ test("in place, data that does not fit leaves the cluster as it is", () => {
   const { clusterID } = world.cluster.status ?? {};
   world.counted = { liveBytes: 110 * mebibyte };
   world.request = requestNamed("r1");
-  assert.match(world.outcome(), /^Failed set spec.storage.size to 1Gi/);
+  assert.match(world.outcome(), /^Failed .*set spec.storage.size to 1Gi/s);
   assert.deepEqual([world.cluster.status?.clusterID, world.volumes.size], [clusterID, 1]);
 });
 
@@ -144,7 +146,7 @@ test("only data that surely does not fit is refused, with the fields that bound 
   ] as const) {
     const { cluster } = new World("a", { ...small, ...spec });
     assert.equal(
-      sizeRefusal(cluster, sizes)?.message.split(":")[0],
+      sizeRefusal(cluster, sizes)?.message.split("To go on, ")[1],
       advice,
       JSON.stringify([spec, sizes]),
     );
@@ -158,5 +160,6 @@ test("a restore's refused pod names job.resources", async () => {
   const items = [{ reason: "FailedCreate", note: "exceeded quota" }];
   const api = { list: async () => ({ items }) } as unknown as KubeApi;
   const fault = await findPodFault({ sets: [], jobs, pods: [], volumes: [] }, 0, { api });
-  assert.match(fault?.message ?? "", /exceeded quota.*job\.resources/);
+  const { message = "" } = podProblem({ observed: { podFault: fault } } as Facts) ?? {};
+  assert.match(message, /exceeded quota.*job\.resources/s);
 });

@@ -137,9 +137,12 @@ test("the plan carries the restore as a remedy, but offers none that a pause wou
   const { world } = corrected();
   const advised = (): string => (reconcile(world).plan.remedies ?? []).map(remedyText).join();
   run(world);
-  assert.match(advised(), /^accept the loss of all writes since the empty start, .*--in-place$/);
+  assert.match(
+    advised(),
+    /^accept the loss of all writes since the empty start, .*--in-place,.*earlier data/,
+  );
   world.edit({ paused: true });
-  assert.equal(advised(), "remove spec.paused");
+  assert.match(advised(), /^remove spec.paused,accept the loss of the earlier data, [^,]*$/);
 });
 
 test("only the printed annotation accepts the start", () => {

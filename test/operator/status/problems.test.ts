@@ -117,7 +117,7 @@ test("without a stored list, Degraded has only the present cause during an elect
     world.cluster = { ...world.cluster, status };
     podFault.message = pod;
     const { problem } = reconcile(world).plan;
-    assert.deepEqual(problem?.message.match(/pod-\d|NOSPACE/g), [pod, "NOSPACE"]);
+    assert.deepEqual(problem?.message.match(/pod-\d|NOSPACE/g), ["NOSPACE", pod]);
   }
 });
 

@@ -70,7 +70,7 @@ test("an unschedulable seed Job names the fields to change, also under a pause",
   for (const paused of [false, true]) {
     world.edit({ paused });
     run(world);
-    assert.match(told(world, "Degraded"), /SeedJobStuck.*no node.*spec\.pod/);
+    assert.match(told(world, "Degraded"), /SeedJobStuck.*no node.*spec\.pod/s);
   }
 });
 
@@ -129,6 +129,6 @@ test("a pod whose claim was deleted is not reported as waiting for capacity", ()
   after(world, 120);
   after(world, 120);
   const pending = world.cluster.status?.problems?.find((it) => it.reason === "MemberPending");
-  assert.match(pending?.message ?? "", /volume is gone.*QuorumLost/);
+  assert.match(pending?.message ?? "", /volume is gone.*QuorumLost/s);
   assert.ok(listed(world).includes("QuorumLost"));
 });

@@ -94,7 +94,7 @@ const problems = ({ cluster }: Site): string[] =>
 
 test("a source stays open until the member's pod is scheduled, and the standby follows meanwhile", () => {
   const [a, b] = pair(large, small);
-  assert.match(b.says("Degraded"), /^True StandbyLacksRoom: .*spec.resources.*Unschedulable/);
+  assert.match(b.says("Degraded"), /^True StandbyLacksRoom: .*Unschedulable.*spec.resources/s);
   assert.match(b.says("Ready"), /^True Standby/);
   const [pod] = b.roomPods;
   assert.deepEqual([pod?.containers[0]?.resources, pod?.tolerations], [large.resources, undefined]);
@@ -151,7 +151,7 @@ test("a standby warns when the data outgrows its quota, which follows a larger s
   const [, b] = pair({ storage: { size: "500Mi" } });
   b.usedBytes = 110 * mib;
   settle(b);
-  assert.match(b.says("Degraded"), /^True StandbyLacksRoom: .*size to 1Gi.*100.0 MiB/);
+  assert.match(b.says("Degraded"), /^True StandbyLacksRoom: .*100.0 MiB.*size to 1Gi/s);
   b.edit({ storage: { size: "1000Mi" } });
   settle(b);
   assert.deepEqual([problems(b), b.quotasMiB], [[], [100, 200]]);

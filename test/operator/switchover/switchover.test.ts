@@ -83,7 +83,7 @@ test("a closed cluster that nobody takes over from is degraded once its Job has 
   a.problem = "The standby has not taken over.";
   run(a);
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked.*reopen to true.*no cluster serves/);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked.*no cluster serves.*reopen to true/s);
 });
 
 test("ten switchovers lose no write, although old fields stay in the manifests and steps are lost", () => {
@@ -148,13 +148,13 @@ test("a handover waits for its standby for days, and members are repaired meanwh
   a.hasSchedule = false;
   a.edit({ handover: handover("x") });
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*spec.handover.scheduleRef/);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*spec.handover.scheduleRef/s);
   a.hasSchedule = true;
   harm(a, "leader", "volume-gone");
   run(a);
   a.nowMs += 3 * 86_400_000;
   run(a);
-  assert.match(a.says("Progressing"), /^True HandingOver: .*No standby is ready/);
+  assert.match(a.says("Progressing"), /^True HandingOver: .*No standby is ready/s);
   assert.match(a.says("Degraded"), /^False/);
   assert.deepEqual([a.serves, a.cluster.status?.readyReplicas], [true, 3]);
 });
@@ -248,7 +248,7 @@ test("a reopening bumps the revision of a closed cluster, and acts once", () => 
     assert.deepEqual(run(a), []);
     a.edit({ handover: { ...handover("y"), reopen: true } });
     assert.deepEqual(run(a), []);
-    assert.match(a.says("Stalled"), /^True HandoverBlocked: remove spec.handover.reopen/);
+    assert.match(a.says("Stalled"), /^True HandoverBlocked: .*remove spec.handover.reopen/s);
     run(b);
     assert.equal(b.serves, isTaken);
   }
@@ -265,7 +265,7 @@ test("the members say whether a cluster is closed, and the storage whether an ID
   run(a);
   run(a);
   assert.deepEqual([phase(a), a.job, a.serves], ["Failed", undefined, true]);
-  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*new ID.*It was used/);
+  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*It was used.*new ID/s);
 });
 
 test("a handover in the manifest of a new cluster never closes it", () => {
@@ -289,7 +289,10 @@ test("an image that is too old for a handover is named", () => {
   } as const;
   a.job &&= { ...a.job, report };
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked: set spec.version .* Quoin 0.5 or later/);
+  assert.match(
+    a.says("Degraded"),
+    /^True HandoverBlocked: .*set spec.version .* Quoin 0.5 or later/s,
+  );
 });
 
 /** A source whose standby was promoted at `revision`, and that is asked to follow it. */
@@ -315,7 +318,7 @@ test("a demotion needs a cluster that has taken over, a source, the present clus
   const [a] = pair();
   a.edit(standbySpec(replaces(a)));
   assert.deepEqual(run(a), []);
-  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*handover.*archiver pod/);
+  assert.match(a.says("Stalled"), /^True HandoverBlocked: .*handover.*archiver pod/s);
   a.successor = { cluster: "ns/a", history: "h2", revision: 40 };
   assert.deepEqual(run(a), []);
   assert.match(a.says("Stalled"), /set source.history to "h2"/);
@@ -338,7 +341,7 @@ test("after a forced promotion the source closes, and stops only once its own wr
   run(a);
   assert.match(
     a.says("Stalled"),
-    /^True HandoverBlocked: .*delete EtcdBackup a-abandoned-.*no bucket/,
+    /^True HandoverBlocked: .*no bucket.*delete EtcdBackup a-abandoned-/s,
   );
   assert.deepEqual([a.serves, a.sets.size], [false, 3]);
   a.backups.clear();
@@ -380,10 +383,13 @@ test("a demotion that is withdrawn at any step keeps the members, and never star
     a.edit({ bootstrap: {} });
     run(a);
     if (a.cluster.status?.clusterID === undefined) {
-      assert.match(a.says("Stalled"), /^True InvalidSpec: put spec.bootstrap.restore.standby back/);
+      assert.match(
+        a.says("Stalled"),
+        /^True InvalidSpec: .*put spec.bootstrap.restore.standby back/s,
+      );
       break;
     }
     assert.deepEqual([a.cluster.status?.members?.filter((m) => m.healthy).length, kept(a)], [3, 0]);
-    assert.match(a.says("Ready"), a.serves ? /^True Serving/ : /^False Closed: .*To serve again/);
+    assert.match(a.says("Ready"), a.serves ? /^True Serving/ : /^False Closed: .*To serve again/s);
   }
 });

@@ -9,7 +9,8 @@ run
   apply PodDisruptionBudget a minAvailable=2
   = Available=False(Bootstrapping) Progressing=False(RestoreSourceMissing) Degraded=True(RestoreSourceMissing) Reconciling
   = members none
-  = BackupNotFound: there is no EtcdBackup of that name. Nothing was restored; spec.bootstrap.restore may be changed.
+  = BackupNotFound: there is no EtcdBackup of that name
+  = Nothing was restored; spec.bootstrap.restore may be changed.
 restores HashMismatch
 backup b1
 run
@@ -18,7 +19,10 @@ run
   create Job a-m2-init
   = Available=False(Bootstrapping) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members none
-  = HashMismatch: The stored object is not what it should be. No cluster was formed and the backup is untouched; name an older backup in source.location.key (kubectl quoin backup list shows them), or to retry now, delete Job a-m2-init.
+  = HashMismatch: The stored object is not what it should be
+  = No cluster was formed and the backup is untouched.
+  = - To retry now, delete Job a-m2-init
+  = - To restore an earlier state, name an older backup in source.location.key (kubectl quoin backup list shows them)
   = restore Restoring: starting restore bootstrap/c61b2fe5362d4cb1 with seed a-m2
 edit {bootstrap: {restore: {source: {backupRef: {name: b2}}}}}
 restores 1000000100
@@ -76,7 +80,9 @@ run
   create Job a-m2-init
   = Available=False(Bootstrapping) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members none
-  = AccessDenied: The stored object is not what it should be. No cluster was formed and the backup is untouched; to retry now, delete Job a-m2-init.
+  = AccessDenied: The stored object is not what it should be
+  = No cluster was formed and the backup is untouched.
+  = - To retry now, delete Job a-m2-init
   = restore Restoring: starting restore bootstrap/c61b2fe5362d4cb1 with seed a-m2
 edit {bootstrap: {}}
 run
@@ -109,5 +115,7 @@ run
   apply StatefulSet a-m2
   = Available=False(Bootstrapping) Progressing=False(RestoreInvalid) Degraded=True(RestoreInvalid) Stalled
   = members a-m2*
-  = a-m2 does not match the restored backup: it is at revision 7, but 1000000100 was restored. The backup is untouched. To restore it again, accept the loss of the copy on that volume, and run kubectl -n ns delete pvc/data-a-m2 statefulset/a-m2
+  = a-m2 does not match the restored backup: it is at revision 7, but 1000000100 was restored
+  = The backup is untouched.
+  = - To restore it again, accept the loss of the copy on that volume, and run kubectl -n ns delete pvc/data-a-m2 statefulset/a-m2
   = restore Validating: a-m2 holds pvc://backups/b1.db: starting and validating it

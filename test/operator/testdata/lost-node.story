@@ -30,7 +30,8 @@ harm a-m36 node-off 60
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(NodeUnreachable) Reconciling
   = members a-m2* a-m36! a-m54
-  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z: if it does not return by 2025-12-31T23:05:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve
+  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z
+  = If it does not return by 2025-12-31T23:05:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve.
 harm a-m36 node-off 400
 run
   latch replacing=a-m36(NodeDead) removing=a-m36

@@ -39,7 +39,9 @@ harm leader volume-deleted
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(MemberLost) Ready
   = members a-m48*
-  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true: then a new member takes its place
+  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone
+  = It still serves, so do not delete its pod.
+  = - To let a new member take its place, set spec.repair.automatic to true
 edit {replicas: 3}
 run
   apply PodDisruptionBudget a minAvailable=2
@@ -59,4 +61,7 @@ run
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(MemberLost) Ready
   = members a-m104 a-m126 a-m48*
-  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone; it still serves, so do not delete its pod; set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id55): then a new member takes its place
+  = member a-m48 is lost: its volume data-a-m48 was deleted, which cannot be undone
+  = It still serves, so do not delete its pod.
+  = - To let a new member take its place, set spec.repair.automatic to true
+  = - Or remove it by hand (etcdctl member remove id55)

@@ -103,7 +103,8 @@ harm a-m54 node-off 9999
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = no quorum of 3 members answers; not healthy: a-m2 (CrashLoopBackOff), a-m36, a-m54
+  = no quorum of 3 members answers
+  = Not healthy: a-m2 (CrashLoopBackOff), a-m36, a-m54.
 harm a-m54 node-on
 run
   latch replacing=a-m2(DataEmptied) removing=a-m2

@@ -42,7 +42,9 @@ run
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(QuorumAtRisk) Reconciling
   = members a-m2* a-m36 a-m54! a-m92
-  = member a-m36 is lost: its volume data-a-m36 was deleted, which cannot be undone; it still serves and stays until all other members are healthy: bring a-m54 back first, and do not delete its pod
+  = member a-m36 is lost: its volume data-a-m36 was deleted, which cannot be undone
+  = It still serves and stays until all other members are healthy, so do not delete its pod.
+  = - To have it replaced, bring a-m54 back first
 harm a-m54 node-on
 run
   latch removing=a-m36
@@ -58,7 +60,9 @@ harm a-m54 ends-with 75
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(MemberLost) Reconciling
   = members a-m2* a-m54! a-m92
-  = member a-m54 is lost: its log and its engine do not belong together (exit code 75); set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id72): then a new member takes its place
+  = member a-m54 is lost: its log and its engine do not belong together (exit code 75)
+  = - To let a new member take its place, set spec.repair.automatic to true
+  = - Or remove it by hand (etcdctl member remove id72)
 # A member that the user brings back stays.
 harm a-m54 healed
 run
@@ -68,7 +72,9 @@ harm a-m54 ends-with 75
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(MemberLost) Reconciling
   = members a-m2* a-m54! a-m92
-  = member a-m54 is lost: its log and its engine do not belong together (exit code 75); set spec.repair.automatic to true, or remove it by hand (etcdctl member remove id72): then a new member takes its place
+  = member a-m54 is lost: its log and its engine do not belong together (exit code 75)
+  = - To let a new member take its place, set spec.repair.automatic to true
+  = - Or remove it by hand (etcdctl member remove id72)
 edit {repair: null}
 run
   latch replacing=a-m54(DataDamaged) removing=a-m54

@@ -31,13 +31,19 @@ harm a-m54 volume-gone
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = no quorum of 3 members answers; not healthy: a-m2, a-m36 (Unschedulable), a-m54 (Unschedulable)
+  = no quorum of 3 members answers
+  = Not healthy: a-m2, a-m36 (Unschedulable), a-m54 (Unschedulable).
 wait 25
 run
   latch incident={}
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m54 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m2 (log up to term 2 index 10, revision 5; read now). Recovery would keep a-m2 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known. To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
+  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m54 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m2 (log up to term 2 index 10, revision 5; read now).
+  = Recovery would keep a-m2 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
 consent
 steps 16
   latch recoveredIncidents={} transition=Recovery/PreFlight
@@ -56,5 +62,7 @@ harm seed node-off 300
 run
   = Available=False(QuorumLost) Progressing=True(Recovering) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = Recovering from incident token9: a-m108 has its data: starting it alone to validate it. No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place
+  = Recovering from incident token9, in phase Validating
+  = Now: a-m108 has its data: starting it alone to validate it.
+  = - No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place
   = recovery Validating: a-m108 has its data: starting it alone to validate it

@@ -32,13 +32,19 @@ harm a-m36 volume-gone
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = no quorum of 3 members answers; not healthy: a-m2 (Unschedulable), a-m36 (Unschedulable), a-m54
+  = no quorum of 3 members answers
+  = Not healthy: a-m2 (Unschedulable), a-m36 (Unschedulable), a-m54.
 wait 25
 run
   latch incident={}
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m54 (log up to term 2 index 10, revision 5; read now). Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known. To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
+  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
+  = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
 harm a-m54 out-of-reach
 consent
 run
@@ -53,11 +59,23 @@ run
   apply StatefulSet a-m54
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done. Incident token1: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m54 (log up to term 2 index 10, revision 5; read now). Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known. To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = Incident token1: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
+  = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done.
   = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume could not be attached and read in time; it may be alive), log up to term 2 index 10, revision 5; restore a backup
 wait 25
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done. Incident token1: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m54 (log up to term 2 index 10, revision 5; read now). Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known. To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = Incident token1: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
+  = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done.
   = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume could not be attached and read in time; it may be alive), log up to term 2 index 10, revision 5; restore a backup

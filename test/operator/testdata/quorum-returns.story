@@ -31,21 +31,31 @@ harm a-m36 node-off 300
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = no quorum of 3 members answers; not healthy: a-m2, a-m36, a-m54
+  = no quorum of 3 members answers
+  = Not healthy: a-m2, a-m36, a-m54.
 wait 25
 run
   latch incident={}
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail. Nothing is known to be destroyed. Answering: a-m54 (log up to term 2 index 10, revision 5; read now). May be alive: a-m2 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Bringing back the members that may be alive returns the quorum without any loss. Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known. To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
+  = Incident token9: no quorum of 3 members since 2026-01-01T00:00:00Z, so writes fail
+  = Nothing is known to be destroyed.
+  = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
+  = May be alive: a-m2 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = - Bringing back the members that may be alive returns the quorum without any loss
+  = - To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
 harm a-m2 node-on
 run
   latch incident=-
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(NodeUnreachable) Reconciling
   = members a-m2* a-m36! a-m54
-  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z: if it does not return by 2025-12-31T23:10:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve
+  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z
+  = If it does not return by 2025-12-31T23:10:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve.
 edit {quorumRecovery: {incident: token74}}
 run
   = Available=True(QuorumHealthy) Progressing=True(WaitingForMembers) Degraded=True(NodeUnreachable) Reconciling
   = members a-m2* a-m36! a-m54
-  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z: if it does not return by 2025-12-31T23:10:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve
+  = the node of a-m36 has not answered since 2025-12-31T23:00:00Z
+  = If it does not return by 2025-12-31T23:10:00Z (spec.repair.gracePeriod) the member is replaced; 2 of 3 members serve.

@@ -49,13 +49,19 @@ harm a-m2 volume-gone
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = no quorum of 5 members answers; not healthy: a-m102 (Unschedulable), a-m2 (Unschedulable), a-m36, a-m54, a-m80 (Unschedulable)
+  = no quorum of 5 members answers
+  = Not healthy: a-m102 (Unschedulable), a-m2 (Unschedulable), a-m36, a-m54, a-m80 (Unschedulable).
 wait 25
 run
   latch incident={}
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m36 (log up to term 3 index 20, revision 15; read now), a-m54 (log up to term 3 index 25, revision 20; read now). Recovery would keep a-m54 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known. To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m36 (log up to term 3 index 20, revision 15; read now), a-m54 (log up to term 3 index 25, revision 20; read now).
+  = Recovery would keep a-m54 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known.
+  = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
 consent
 steps 20
   latch recoveredIncidents={} transition=Recovery/PreFlight
@@ -78,7 +84,9 @@ harm seed node-off 300
 run
   = Available=False(QuorumLost) Progressing=True(Recovering) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = Recovering from incident token1: a-m153 has its data: starting it alone to validate it. If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: a-m36
+  = Recovering from incident token1, in phase Validating
+  = Now: a-m153 has its data: starting it alone to validate it.
+  = - If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: a-m36
   = recovery Validating: a-m153 has its data: starting it alone to validate it
 consent {survivor: a-m36}
 run

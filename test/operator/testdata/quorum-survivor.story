@@ -50,18 +50,34 @@ harm a-m54 node-off 300
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = no quorum of 5 members answers; not healthy: a-m102 (Unschedulable), a-m2, a-m36, a-m54, a-m80 (Unschedulable)
+  = no quorum of 5 members answers
+  = Not healthy: a-m102 (Unschedulable), a-m2, a-m36, a-m54, a-m80 (Unschedulable).
 wait 25
 run
   latch incident={}
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m2 (log up to term 3 index 20, revision 15; read now), a-m36 (log up to term 3 index 25, revision 20; read now). May be alive: a-m54 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Bringing back the members that may be alive returns the quorum without any loss. Recovery would keep a-m36 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known. To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m2 (log up to term 3 index 20, revision 15; read now), a-m36 (log up to term 3 index 25, revision 20; read now).
+  = May be alive: a-m54 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Recovery would keep a-m36 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known.
+  = - Bringing back the members that may be alive returns the quorum without any loss
+  = - To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
 consent {survivor: a-m80}
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m102! a-m2! a-m36! a-m54! a-m80!
-  = spec.quorumRecovery.survivor a-m80 has no volume left; choose one of a-m2, a-m36, a-m54, or none. Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail. Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Answering: a-m2 (log up to term 3 index 20, revision 15; read now), a-m36 (log up to term 3 index 25, revision 20; read now). May be alive: a-m54 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost). Bringing back the members that may be alive returns the quorum without any loss. Recovery would keep a-m36 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known. To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1. Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = Incident token1: no quorum of 5 members since 2026-01-01T00:00:00Z, so writes fail
+  = Destroyed: a-m102 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m80 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Answering: a-m2 (log up to term 3 index 20, revision 15; read now), a-m36 (log up to term 3 index 25, revision 20; read now).
+  = May be alive: a-m54 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
+  = Recovery would keep a-m36 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known.
+  = - Bringing back the members that may be alive returns the quorum without any loss
+  = - To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
+  =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
+  = spec.quorumRecovery.survivor a-m80 has no volume left; choose one of a-m2, a-m36, a-m54, or none.
 consent {survivor: a-m2}
 run
   latch recoveredIncidents={} transition=Recovery/PreFlight

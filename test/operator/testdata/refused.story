@@ -4,4 +4,5 @@ foreign-service a-peer
 run
   = Available=False(Bootstrapping) Progressing=False(NameConflict) Degraded=True(NameConflict) Stalled
   = members none
-  = delete or rename Service a-peer if nothing uses it, or choose another name for this EtcdCluster: it exists and this cluster does not control it
+  = Service a-peer exists and this cluster does not control it
+  = - To go on, delete or rename Service a-peer if nothing uses it, or choose another name for this EtcdCluster

@@ -9,7 +9,8 @@ run
   create PersistentVolumeClaim data-a-m44
   = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(AuthBlocked) Reconciling
   = members a-m2*
-  = create a Secret with the keys username and password, and name it in spec.auth.secretRef: the restored data gets authentication, and the operator has no client certificate with a common name
+  = the restored data gets authentication, and the operator has no client certificate with a common name
+  = - To go on, create a Secret with the keys username and password, and name it in spec.auth.secretRef
   = restore Restoring: starting restore ns/r1/uid-r1 with seed a-m44
 edit {auth: {enabled: true, secretRef: {name: a-root}}}
 seed-has unread
@@ -70,7 +71,9 @@ quietly
 run
   = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(AccessDenied) Reconciling
   = members a-m2*
-  = a-m44 refuses the operator (permission denied): put the login of a user who has the role root in the backup into Secret a-root. Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login
+  = a-m44 refuses the operator (permission denied)
+  = - To go on, put the login of a user who has the role root in the backup into Secret a-root
+  = - Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login
   = restore Validating: a-m44 has its data: starting it alone to validate it
 wait 1801
 run
@@ -81,4 +84,7 @@ run
   delete PersistentVolumeClaim data-a-m44
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2*
-  = restore Failed: a-m44 refuses the operator (permission denied): put the login of a user who has the role root in the backup into Secret a-root. Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login. The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: a-m44 refuses the operator (permission denied)
+  = - To go on, put the login of a user who has the role root in the backup into Secret a-root
+  = - Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login
+  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.

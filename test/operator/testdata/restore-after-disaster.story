@@ -30,7 +30,8 @@ lose-everything
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2! a-m36! a-m54!
-  = no quorum of 3 members answers; not healthy: a-m2 (Unschedulable), a-m36 (Unschedulable), a-m54 (Unschedulable)
+  = no quorum of 3 members answers
+  = Not healthy: a-m2 (Unschedulable), a-m36 (Unschedulable), a-m54 (Unschedulable).
 restores 1100
 restore r1
 run

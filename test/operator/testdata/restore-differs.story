@@ -64,7 +64,9 @@ run
   latch joining=-
   = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(HashMismatch) Reconciling
   = members a-m140 a-m158 a-m88*
-  = check the data before you write: HashKV at revision 1100 differs between members (a-m88 1, a-m140 2, a-m158 1); the old volumes are kept, labelled quoin.dev/detached-from
+  = HashKV at revision 1100 differs between members (a-m88 1, a-m140 2, a-m158 1)
+  = The old volumes are kept, labelled quoin.dev/detached-from.
+  = - To go on, check the data before you write
   = restore Growing: switched to a-m88: adding the other members
 even
 run

@@ -37,7 +37,8 @@ run
   delete PersistentVolumeClaim data-a-m88
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: The stored object is not what it should be. The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: The stored object is not what it should be.
+  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1
@@ -60,7 +61,8 @@ run
   delete PersistentVolumeClaim data-a-m113
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: a-m113: it is at revision 7, but 1100 was restored. The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: a-m113: it is at revision 7, but 1100 was restored
+  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1
@@ -82,7 +84,9 @@ run
   delete Pod a-m2-0
   = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members a-m2 a-m36* a-m54
-  = DestinationUnreachable: The stored object is not what it should be. No cluster was formed and the backup is untouched; to retry now, delete Job a-m156-init.
+  = DestinationUnreachable: The stored object is not what it should be
+  = No cluster was formed and the backup is untouched.
+  = - To retry now, delete Job a-m156-init
   = restore Restoring: starting restore ns/r3/uid-r3 with seed a-m156
 restores 1100
 run

@@ -51,12 +51,14 @@ run
   delete PersistentVolumeClaim data-a-m88
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: a-m88: it does not answer. The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: a-m88: it does not answer
+  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
 thaw
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: a-m88: it does not answer. The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: a-m88: it does not answer
+  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1

@@ -7,14 +7,16 @@ run
   apply PodDisruptionBudget a minAvailable=1
   = Available=False(Bootstrapping) Progressing=False(CertificateUnusable) Degraded=True(CertificateUnusable) Reconciling
   = members none
-  = Secret web does not exist. The operator continues once this is corrected
+  = Secret web does not exist
+  = The operator continues once this is corrected.
 give web
 give admin
 run
   secret a-client copy
   = Available=False(Bootstrapping) Progressing=False(CertificateUnusable) Degraded=True(CertificateUnusable) Reconciling
   = members none
-  = Secret peers does not exist. The operator continues once this is corrected
+  = Secret peers does not exist
+  = The operator continues once this is corrected.
 # A peer certificate without the members' names is reported, and the peer port does not require the name.
 give peers
 run
@@ -64,14 +66,16 @@ days 85
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(CertificateExpires) Ready
   = members a-m2*
-  = renew Secret web: it expires at 2026-04-01T00:00:00.000Z
+  = the certificate in Secret web expires at 2026-04-01T00:00:00.000Z
+  = - Before then, renew Secret web
 give web
 give admin
 give peers *.a-peer.ns.svc
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=True(CertificateExpires) Ready
   = members a-m2*
-  = renew Secret apps: it expires at 2026-04-01T00:00:00.000Z
+  = the certificate in Secret apps expires at 2026-04-01T00:00:00.000Z
+  = - Before then, renew Secret apps
 give apps
 # Removing applicationSecretRef removes the copied certificate.
 edit {tls: {client: {mode: Secret, secretRef: {name: web}, clientSecretRef: {name: admin}}, peer: {mode: Secret, secretRef: {name: peers}}}}
@@ -89,4 +93,5 @@ drop-secret admin
 run
   = Available=True(QuorumHealthy) Progressing=False(CertificateUnusable) Degraded=True(CertificateUnusable) Reconciling
   = members a-m2*
-  = Secret admin does not exist. The operator continues once this is corrected
+  = Secret admin does not exist
+  = The operator continues once this is corrected.

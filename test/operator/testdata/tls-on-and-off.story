@@ -75,7 +75,9 @@ edit {tls: {client: {mode: Disabled}, peer: {mode: Disabled}}}
 run
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2* a-m36 a-m54
-  = name a Secret with the username and the password of a user who has the role root in spec.auth.secretRef.name: authentication is enabled, so without client TLS the operator and its backups would be locked out. Client TLS stays on until then
+  = authentication is enabled, so without client TLS the operator and its backups would be locked out
+  = Client TLS stays on until then.
+  = - To go on, name a Secret with the username and the password of a user who has the role root in spec.auth.secretRef.name
 edit {auth: {secretRef: {name: root}}}
 run
   latch tls=Operator/Operator/member.a-peer.ns.svc tlsPorts=client:BothPreferTLS(Operator).../peer:BothPreferTLS(Operator)...

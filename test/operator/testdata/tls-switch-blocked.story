@@ -6,19 +6,23 @@ edit {tls: {peer: {mode: Secret, secretRef: {name: peers}}}}
 run
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2*
-  = set spec.version to Quoin 0.2 or later instead of quoin:1.0.0: a-m2 cannot accept plain text and TLS together. The switch of TLS starts after the upgrade
+  = a-m2 cannot accept plain text and TLS together
+  = The switch of TLS starts after the upgrade.
+  = - To go on, set spec.version to Quoin 0.2 or later instead of quoin:1.0.0
 members-report {}
 # No member restarts for certificates that would not work.
 run
   latch tls=Disabled/Disabled tlsPorts=peer:Plain(Disabled,pending=Secret)
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2*
-  = Secret peers does not exist. The switch of TLS continues once this is corrected
+  = Secret peers does not exist
+  = The switch of TLS continues once this is corrected.
 give peers
 run
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2*
-  = Secret peers: its certificate needs the name *.a-peer.ns.svc. The switch of TLS continues once this is corrected
+  = Secret peers: its certificate needs the name *.a-peer.ns.svc
+  = The switch of TLS continues once this is corrected.
 # The spec is taken back.
 edit {tls: null}
 run
@@ -39,7 +43,8 @@ run
   delete Pod a-m2-0
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
   = members a-m2!
-  = no quorum of 1 members answers; not healthy: a-m2 (ImagePullBackOff)
+  = no quorum of 1 members answers
+  = Not healthy: a-m2 (ImagePullBackOff).
 edit {tls: null}
 run
   latch tls=Disabled/Disabled tlsPorts=peer:Plain(Disabled)...
@@ -76,4 +81,5 @@ quietly
 run
   = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
   = members a-m2*
-  = remove the mount tls-client from container agent in spec.pod: without client TLS the pods have no such volume
+  = without client TLS the pods have no such volume
+  = - To go on, remove the mount tls-client from container agent in spec.pod

@@ -30,7 +30,9 @@ recreate
 run
   = Available=False(Bootstrapping) Progressing=False(VolumesFound) Degraded=True(VolumesFound) Stalled
   = members none
-  = set spec.bootstrap.existingVolumes to Adopt (run the cluster they hold) or Discard (start empty, keep them detached): volumes of this name exist: data-a-m2, data-a-m36, data-a-m54
+  = volumes of this name exist: data-a-m2, data-a-m36, data-a-m54
+  = - To run the cluster that they hold, set spec.bootstrap.existingVolumes to Adopt
+  = - To start empty, set spec.bootstrap.existingVolumes to Discard. That keeps them detached
 # Adopting runs the cluster on them: no seed, no new cluster.
 edit {bootstrap: {existingVolumes: Adopt}}
 run

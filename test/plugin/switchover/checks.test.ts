@@ -30,7 +30,7 @@ const problems: [check: string, advice: RegExp, spoil: (sites: Sites) => void][]
   ],
   [
     "standby",
-    /size to 21Gi.*fills the standby's quota/,
+    /fills the standby's quota.*\n {24}- .*size to 21Gi/,
     ({ shop }) => shop.setStatus({ quota: { usedBytes: 3 * 2 ** 30 } }),
   ],
   ["lag", /10m behind/, ({ dr }) => dr.setStatus({ standby: { lagSeconds: 600 } })],

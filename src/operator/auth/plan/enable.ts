@@ -5,7 +5,7 @@ import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { quoted } from "../../../lib/text/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
-import { type AuthProblem, conditionOf } from "../../types/index.ts";
+import { type AuthProblem, conditionOf, explainStop } from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorUserNames } from "./claims.ts";
 import { clientProblem } from "./clients.ts";
@@ -62,7 +62,10 @@ function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem 
   if (user === undefined) {
     const keepsTls = hasTls(cluster, "client") && cluster.spec.tls?.client?.mode !== "Disabled";
     if (keepsTls && certificateName) return undefined;
-    const message = `create a Secret with the keys username and password, and name it in spec.auth.secretRef: the operator has no client certificate with a common name, or client TLS is being switched off, so it needs a password`;
+    const message = explainStop(
+      "the operator has no client certificate with a common name, or client TLS is being switched off, so it needs a password",
+      "create a Secret with the keys username and password, and name it in spec.auth.secretRef",
+    );
     return { reason: "OperatorNeedsPassword", message };
   }
   if (Buffer.byteLength(user.password) > passwordBytesMax) {

@@ -8,7 +8,7 @@
 
 import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";
 import { binarySize } from "../../../lib/text/sizes.ts";
-import { type EtcdCluster, lifeOf } from "../../types/index.ts";
+import { type EtcdCluster, explainStop, lifeOf } from "../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -56,7 +56,7 @@ export function sizeRefusal(
   if (!isTooSmall) return undefined;
   const advice = adviceFor(cluster, sizes);
   const cause = `the data takes at least ${binarySize(liveBytes)}, and puts are refused at the quota of ${binarySize(quota)}`;
-  return { ...advice, message: `${advice.message}: ${cause}` };
+  return { ...advice, message: explainStop(cause, advice.message) };
 }
 
 /**
@@ -78,10 +78,10 @@ export function standbySizeRefusal(
   const quota = standbyQuotaBytes(cluster, volumeSize);
   if (!fillsQuota(usedBytes, quota)) return undefined;
   const size = storageSize(cluster);
-  const advice = fillsQuota(usedBytes, standbyQuotaBytes(cluster, size))
-    ? adviceFor(cluster, { liveBytes: usedBytes }).message
-    : `the volume has not grown to ${size}`;
-  return `${advice}: the source's data fills the standby's quota of ${binarySize(quota)}`;
+  const summary = `the source's data fills the standby's quota of ${binarySize(quota)}`;
+  return fillsQuota(usedBytes, standbyQuotaBytes(cluster, size))
+    ? explainStop(summary, adviceFor(cluster, { liveBytes: usedBytes }).message)
+    : `${summary}, because the volume has not grown to ${size}`;
 }
 
 /** The fields of the spec that the user has to raise for data of these sizes. */

@@ -1,5 +1,5 @@
 /** Builds the server's flags from spec.etcdOptions and spec.extraArgs. */
-import type { EtcdCluster, EtcdOptions } from "../../types/index.ts";
+import { type EtcdCluster, type EtcdOptions, explainStop } from "../../types/index.ts";
 import { quotaFlag } from "./quota.ts";
 
 const optionFlags: { readonly [K in Exclude<keyof EtcdOptions, "quotaCompaction">]: string } = {
@@ -89,5 +89,8 @@ export function extraArgProblem(arg: string): string | undefined {
   if (match === null) return `write ${JSON.stringify(arg)} as --flag=value`;
   const flag = match[1] ?? "";
   if (!deniedFlags.includes(flag)) return undefined;
-  return `remove --${flag} from extraArgs: the operator sets it (use spec.etcdOptions where it has a field)`;
+  return explainStop(
+    `the operator sets --${flag} itself`,
+    `remove --${flag} from extraArgs (use spec.etcdOptions where it has a field)`,
+  );
 }

@@ -29,7 +29,7 @@ export async function tryImportSecrets(
         ca: read(verifier, "ca.crt"),
       });
       if (result.kind !== "difference") continue;
-      return `Secret ${secret}: unlike etcd, Quoin fails a handshake with its certificate as a ${usage}: ${result.cause}`;
+      return `Secret ${secret}: unlike etcd, Quoin fails a handshake with its certificate as a ${usage}\nCause: ${result.cause}`;
     }
   }
   return undefined;

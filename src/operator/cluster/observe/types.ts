@@ -441,6 +441,8 @@ export interface PodFault {
    * request may be admitted.
    */
   readonly isForMemory?: boolean;
+  /** The refused pod is that of a restore or a standby, whose resources have their own field. */
+  readonly isOfRestore?: boolean;
 }
 
 /** An EtcdUser that logs in by certificate. */

@@ -5,6 +5,7 @@
  * `observed.denied` has the members' error text in that case.
  */
 
+import { explainStop } from "../../types/index.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts/facts.ts";
 import { seedDenial } from "./seed/seed-access.ts";
 import type { Plan, Stop } from "./types.ts";
@@ -36,8 +37,11 @@ export function accessProblem(facts: Facts): Stop | undefined {
   const advice =
     secret === undefined
       ? "create a Secret with the username and the password of a user who has the role root, and name it in spec.auth.secretRef.name"
-      : `Secret ${secret} has to hold the username and the password of a user who has the role root`;
-  const message = `a quorum answers, but it refuses the operator (${denied}): ${userProblem ?? advice}`;
+      : `put the username and the password of a user who has the role root into Secret ${secret}`;
+  const message = explainStop(
+    `a quorum answers, but it refuses the operator (${denied})${userProblem ? `: ${userProblem}` : ""}`,
+    advice,
+  );
   return { reason: "AccessDenied", message };
 }
 

@@ -1,6 +1,6 @@
 /** Plans the Services and the disruption budget, and stops at name conflicts. */
 
-import { controllerOf, isControlledBy, type KubeObject } from "../../types/index.ts";
+import { controllerOf, explainStop, isControlledBy, type KubeObject } from "../../types/index.ts";
 import {
   buildBudget,
   buildPeerService,
@@ -39,7 +39,10 @@ export function conflicts(facts: Facts): Plan | undefined {
   if (orphan === undefined) return undefined;
   const { kind, name, uid } = orphan;
   if (!mayAdopt) {
-    const message = `set spec.bootstrap.existingVolumes to Adopt to take it back, or delete it: ${kind} ${name} was left by an earlier EtcdCluster of this name`;
+    const message = explainStop(
+      `${kind} ${name} was left by an earlier EtcdCluster of this name`,
+      "set spec.bootstrap.existingVolumes to Adopt to take it back, or delete it",
+    );
     return stopPlan("NameConflict", message, 5_000);
   }
   // Adopt nothing until the volumes have shown which cluster this is (its --initial-cluster-token).
@@ -102,8 +105,14 @@ function memberObjects(
 function nameConflict(kind: string, name: string, controller?: string): Plan {
   const message =
     controller === undefined
-      ? `delete or rename ${kind} ${name} if nothing uses it, or choose another name for this EtcdCluster: it exists and this cluster does not control it`
-      : `choose another name for this EtcdCluster: it needs ${kind} ${name}, which belongs to ${controller} and has to stay`;
+      ? explainStop(
+          `${kind} ${name} exists and this cluster does not control it`,
+          `delete or rename ${kind} ${name} if nothing uses it, or choose another name for this EtcdCluster`,
+        )
+      : explainStop(
+          `this cluster needs ${kind} ${name}, which belongs to ${controller} and has to stay`,
+          "choose another name for this EtcdCluster",
+        );
   return stopPlan("NameConflict", message, 5_000);
 }
 

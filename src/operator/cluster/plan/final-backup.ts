@@ -6,6 +6,7 @@ import {
   type EtcdBackup,
   type EtcdCluster,
   type EtcdClusterStatus,
+  explainStop,
   type FinalBackupStatus,
   hasOwnData,
   hasReason,
@@ -19,6 +20,7 @@ import {
   ranked,
   sharesMembersWithEtcd,
   summaryConditions,
+  withChoice,
 } from "../../types/index.ts";
 import { buildLastBackup, finalBackupFinalizer, finalBackupName } from "../objects/index.ts";
 import type { ObservedFinalBackup } from "../observe/final-backup.ts";
@@ -58,7 +60,10 @@ export function planFinalBackup(observed: ObservedFinalBackup, now: string): Fin
     return hasFinalizer ? planDeletion(observed, now) : {};
   if (hasFinalizer) return report(observed.cluster, readiness(observed));
   const refused = (why: string): FinalBackupPlan => {
-    const message = `let the operator patch etcdclusters (charts/quoin/rules.yaml): without its finalizer, a deletion takes no backup: ${why}`;
+    const message = explainStop(
+      `without the operator's finalizer, a deletion takes no backup: ${why}`,
+      "let the operator patch etcdclusters (charts/quoin/rules.yaml)",
+    );
     return report(observed.cluster, { ready: false, message });
   };
   return { step: { kind: "hold", isPresent: true }, refused };
@@ -85,7 +90,10 @@ function readiness(observed: ObservedFinalBackup): FinalBackupStatus {
   if (observed.cluster.spec.paused !== true) {
     return { ...found, message: `${found.message}, after starting the hibernated members` };
   }
-  const message = "remove spec.paused: the hibernated members have to start for a final backup";
+  const message = explainStop(
+    "the hibernated members have to start for a final backup",
+    "remove spec.paused",
+  );
   return { ...found, ready: false, message };
 }
 
@@ -95,7 +103,10 @@ function scheduleReadiness({ cluster, schedule }: ObservedFinalBackup): FinalBac
   const outcome = `deleting the cluster creates EtcdBackup ${finalBackupName(cluster)}`;
   if (schedule !== undefined && owner === cluster.metadata.name) {
     if (lacksEncryption(schedule)) {
-      const message = `follow condition Ready of EtcdBackupSchedule ${name}: it has lost its spec.encryption, so a final backup would be plain text`;
+      const message = explainStop(
+        `EtcdBackupSchedule ${name} has lost its spec.encryption, so a final backup would be plain text`,
+        `follow condition Ready of EtcdBackupSchedule ${name}`,
+      );
       return { ready: false, message };
     }
     return { ready: true, message: outcome, schedule: name, options: optionsOf(schedule) };
@@ -106,7 +117,10 @@ function scheduleReadiness({ cluster, schedule }: ObservedFinalBackup): FinalBac
     return { ready: true, message, schedule: name, options };
   }
   const why = schedule === undefined ? "does not exist" : `belongs to EtcdCluster ${owner}`;
-  const message = `name a schedule of this cluster in spec.finalBackup.scheduleRef: EtcdBackupSchedule ${name} ${why}`;
+  const message = explainStop(
+    `EtcdBackupSchedule ${name} ${why}`,
+    "name a schedule of this cluster in spec.finalBackup.scheduleRef",
+  );
   return { ready: false, message };
 }
 
@@ -156,7 +170,10 @@ function backupProblem({ metadata: { name }, status = {} }: EtcdBackup): string 
   const { phase, reason, message, possiblyStale } = status;
   const retryAdvice = `then delete EtcdBackup ${name} to try again`;
   if (possiblyStale)
-    return `bring back the quorum, ${retryAdvice}: it may lack acknowledged writes`;
+    return explainStop(
+      "the final backup may lack acknowledged writes",
+      `bring back the quorum, ${retryAdvice}`,
+    );
   // ClusterNotReady is permanent here, because the operator no longer updates the readiness of a
   // cluster that is being deleted.
   const needsUser = hasReason(
@@ -167,7 +184,9 @@ function backupProblem({ metadata: { name }, status = {} }: EtcdBackup): string 
     "ClusterNotReady",
   );
   const isBad = phase === "Failed" || phase === "Unknown" || needsUser;
-  return isBad ? `fix the cause, ${retryAdvice}: ${reason}: ${message}` : undefined;
+  return isBad
+    ? explainStop(`${reason}: ${message?.slice(0, 600)}`, `fix the cause, ${retryAdvice}`)
+    : undefined;
 }
 
 /**
@@ -183,7 +202,10 @@ function blockDeletion(
 ): FinalBackupPlan {
   const reason = isFailed ? "FinalBackupFailed" : "FinalBackup";
   const message = isFailed
-    ? `${text.slice(0, 800)}. To delete the cluster without a backup, remove spec.finalBackup`
+    ? withChoice(
+        text.slice(0, 800),
+        "To delete the cluster without a backup, remove spec.finalBackup",
+      )
     : text;
   const status = isFailed ? "False" : "True";
   const degraded = isFailed

@@ -3,7 +3,7 @@
  * list their fields, so its rules cannot measure them.
  */
 
-import type { EtcdClusterSpec } from "../../types/index.ts";
+import { type EtcdClusterSpec, explainStop } from "../../types/index.ts";
 import { openPodFields } from "../objects/index.ts";
 
 /**
@@ -16,5 +16,8 @@ const openBytesMax = 64 * 1024;
 export function podSpecProblem(spec: EtcdClusterSpec): string | undefined {
   const bytes = Buffer.byteLength(JSON.stringify(openPodFields(spec)));
   if (bytes <= openBytesMax) return undefined;
-  return `shorten the containers and volumes in spec.pod from ${bytes} to at most ${openBytesMax} bytes: put long scripts into a ConfigMap`;
+  return explainStop(
+    "spec.pod is too large",
+    `shorten the containers and volumes in spec.pod from ${bytes} to at most ${openBytesMax} bytes: put long scripts into a ConfigMap`,
+  );
 }

@@ -10,6 +10,7 @@
 import {
   advise,
   commandRemedy,
+  explain,
   hasOwnData,
   type Problem,
   repairRemedy,
@@ -29,7 +30,14 @@ export function podProblem({ observed: { podFault: found } }: Facts): Problem | 
     "RunPod",
     "Change that policy, or satisfy it in spec.resources, spec.pod or spec.job",
   );
-  return { reason: found.reason, ...advise`${found.message}. ${admit}` };
+  return {
+    reason: found.reason,
+    ...explain(
+      found.message,
+      advise`${admit}`,
+      found.isOfRestore && advise`${restoreResourcesAdvice}`,
+    ),
+  };
 }
 
 const hasDisk = ({ volume }: ObservedMember): boolean => volume !== undefined && !volume.lost;
@@ -42,17 +50,25 @@ export function pendingPod(facts: Facts): Diagnosis | undefined {
   if (member === undefined) return withoutNode(facts, pending);
   if (member.goneNode !== undefined) return strandedSeed(facts, member);
   if (!hasDisk(member)) {
-    const message = `${member.name} cannot start, because its volume is gone. The operator can replace it only while the others have a quorum. Without one, follow problem QuorumLost`;
-    return { reason: "MemberPending", message, members };
+    const advice = explain(
+      `${member.name} cannot start, because its volume is gone`,
+      "The operator can replace it only while the others have a quorum. Without one, follow problem QuorumLost",
+    );
+    return { reason: "MemberPending", ...advice, members };
   }
   // Without a member list, a voter would look like a member that has yet to be added.
   const isJoining =
     facts.observed.live !== undefined && !facts.voters.includes(member) && member !== nextSeed;
   const elsewhere =
-    isJoining && member.volume?.capacity !== undefined
-      ? `. It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}`
-      : "";
-  const advice = advise`${member.name} waits for a node (${member.pod?.stuck}): ${freeCapacity}, or change spec.resources or spec.pod${elsewhere}`;
+    isJoining &&
+    member.volume?.capacity !== undefined &&
+    advise`It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}`;
+  const advice = explain(
+    `${member.name} waits for a node`,
+    member.pod?.stuck,
+    advise`To start it, ${freeCapacity}, or change spec.resources or spec.pod`,
+    elsewhere,
+  );
   return { reason: "MemberPending", ...advice, members };
 }
 
@@ -66,8 +82,11 @@ const goneNodeCause = (member: ObservedMember): string =>
 function strandedSeed(facts: Facts, seed: ObservedMember): Diagnosis {
   const cancel = commandRemedy(sideOf(facts.cluster), ["restore", "--cancel"]);
   const isRestore = facts.status.transition?.kind === "Restore";
-  const advice = isRestore ? advise`. Before you restore again, ${cancel}` : "";
-  return { reason: "MemberPending", ...advise`${goneNodeCause(seed)}${advice}`, members: [] };
+  const advice = explain(
+    goneNodeCause(seed),
+    isRestore && advise`Before you restore again, ${cancel}`,
+  );
+  return { reason: "MemberPending", ...advice, members: [] };
 }
 
 /**
@@ -82,13 +101,16 @@ function withoutNode(facts: Facts, pending: readonly ObservedMember[]): Diagnosi
   if (member === undefined) return undefined;
   const cause = goneNodeCause(member);
   if (hasData) {
-    const message = `${cause}. It has no vote yet, and is replaced after spec.repair.gracePeriod`;
-    return { reason: "MemberPending", message, members };
+    const advice = explain(
+      cause,
+      "It has no vote yet, and is replaced after spec.repair.gracePeriod",
+    );
+    return { reason: "MemberPending", ...advice, members };
   }
   // The PVC comes first, or the operator would create the StatefulSet again.
   const command = `run kubectl -n ${facts.cluster.metadata.namespace} delete pvc/${member.volume?.name} statefulset/${member.name}`;
   const dropSeed = repairRemedy("DeleteSeed", command, "the data on that volume");
-  const advice = advise`${cause}. To form the cluster on another node, ${dropSeed}`;
+  const advice = explain(cause, advise`To form the cluster on another node, ${dropSeed}`);
   return { reason: "MemberPending", ...advice, members };
 }
 
@@ -97,12 +119,14 @@ export function seedJobProblem(
   { stuck, unschedulable }: ObservedJob,
   isRestore: boolean,
 ): Problem {
-  const advice = unschedulable
-    ? advise`: ${freeCapacity}, or change spec.resources, spec.pod or spec.storage`
-    : "";
-  const ofRestore = isRestore ? `; ${restoreResourcesAdvice}` : "";
-  const whole = advise`seed Job ${seedJobName(seed)} does not start (${stuck})${advice}${ofRestore}`;
-  return { reason: "SeedJobStuck", ...whole };
+  const advice = explain(
+    `seed Job ${seedJobName(seed)} does not start`,
+    stuck,
+    unschedulable &&
+      advise`To start it, ${freeCapacity}, or change spec.resources, spec.pod or spec.storage`,
+    isRestore && advise`${restoreResourcesAdvice}`,
+  );
+  return { reason: "SeedJobStuck", ...advice };
 }
 
 /** For a plan that stops before it reaches the seed, as under spec.paused. */

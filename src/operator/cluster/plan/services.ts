@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   type ExternalAddresses,
+  explainStop,
   isControlledBy,
   type Problem,
   type Service,
@@ -157,7 +158,10 @@ export function surplusProblem(facts: Facts): Problem | undefined {
   for (const { metadata } of surplusMemberServices(facts.cluster, facts.observed.memberServices)) {
     const refusal = facts.observed.serviceRefusals?.get(metadata.name);
     if (refusal === undefined) continue;
-    const message = `delete Service ${metadata.name}, or let the operator delete Services (charts/quoin/rules.yaml): the spec no longer asks for it: ${refusal}`;
+    const message = explainStop(
+      `the spec no longer asks for Service ${metadata.name}, but it cannot be deleted: ${refusal}`,
+      `delete Service ${metadata.name}, or let the operator delete Services (charts/quoin/rules.yaml)`,
+    );
     return { reason: "ServiceRefused", message };
   }
   return undefined;

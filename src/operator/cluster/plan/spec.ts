@@ -1,5 +1,6 @@
 /** Validates the spec again, because the installed CRD may be old or may have skipped a rule. */
 
+import { explainStop } from "../../types/index.ts";
 import { extraArgProblem, tlsOf } from "../objects/index.ts";
 import { type Facts, stepPlan, stopPlan } from "./facts/facts.ts";
 import { podSpecProblem } from "./pod-spec.ts";
@@ -9,14 +10,22 @@ export function specProblems(facts: Facts): Plan | undefined {
   const { spec } = facts.cluster;
   const stop = (message: string) => stopPlan("InvalidSpec", message, 60_000);
   if (!Number.isInteger(spec.replicas) || spec.replicas < 1 || spec.replicas > 7) {
-    return stop(`set spec.replicas between 1 and 7; it is ${spec.replicas}`);
+    return stop(
+      explainStop(`spec.replicas is ${spec.replicas}`, "set spec.replicas between 1 and 7"),
+    );
   }
   for (const arg of spec.extraArgs ?? []) {
     const problem = extraArgProblem(arg);
     if (problem !== undefined) return stop(problem);
   }
   const env = spec.pod?.env?.find((it) => it.name.startsWith("ETCD_"));
-  if (env !== undefined) return stop(`remove ${env.name} from spec.pod.env: use spec.etcdOptions`);
+  if (env !== undefined)
+    return stop(
+      explainStop(
+        `spec.pod.env may not have ${env.name}`,
+        `remove ${env.name} from spec.pod.env, and use spec.etcdOptions`,
+      ),
+    );
   const pod = podSpecProblem(spec);
   if (pod !== undefined) return stop(pod);
   return missingTlsSpec(facts);
@@ -30,10 +39,13 @@ export function specProblems(facts: Facts): Plan | undefined {
 function missingTlsSpec(facts: Facts): Plan | undefined {
   const { awaitsSpec, ...tls } = tlsOf(facts.cluster);
   const requested = facts.cluster.spec.tls;
-  const stop = (what: string): Plan =>
+  const stop = (why: string, what: string): Plan =>
     stopPlan(
       "InvalidSpec",
-      `restore ${what}. The members keep running, and nothing is changed until then`,
+      explainStop(
+        `${why}. The members keep running, and nothing is changed until then`,
+        `restore ${what}`,
+      ),
       15_000,
     );
   for (const portName of ["client", "peer"] as const) {
@@ -44,15 +56,18 @@ function missingTlsSpec(facts: Facts): Plan | undefined {
     const needs = mode === "Secret" ? "its Secrets" : "its issuer";
     const why =
       requested?.[portName]?.mode === undefined
-        ? "the spec has lost it"
-        : "change the mode once status.tlsPorts has recorded it";
-    return stop(`spec.tls.${portName}, with mode ${mode} and ${needs}: ${why}`);
+        ? `the spec has lost spec.tls.${portName}`
+        : `the mode of spec.tls.${portName} can change only once status.tlsPorts has recorded it`;
+    return stop(why, `spec.tls.${portName}, with mode ${mode} and ${needs}`);
   }
   // The operator sets status.tls.awaitsSpec when it finds certificates with other hosts or
   // durations than the defaults, and no spec.tls.
   if (awaitsSpec !== true) return undefined;
   if (requested === undefined) {
-    return stop("spec.tls, or set it to {} to use the defaults: it had extra hosts or a duration");
+    return stop(
+      "the spec has lost spec.tls, which had extra hosts or a duration",
+      "spec.tls, or set it to {} to use the defaults",
+    );
   }
   return stepPlan({ kind: "latch", set: { tls } }, "Latching", "spec.tls is back");
 }

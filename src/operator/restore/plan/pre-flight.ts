@@ -15,6 +15,7 @@ import {
   pastRestore,
   restoredBy,
   restoreObstacle,
+  withLastLine,
 } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { withoutQuorumMs } from "./safety-backup.ts";
@@ -36,7 +37,7 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
     return end(
       observed,
       "Failed",
-      `delete this EtcdRestore, which changed nothing, and ${dropped}.`,
+      withLastLine(dropped, "In either case, first delete this EtcdRestore, which changed nothing"),
     );
   }
   if (isNew && cluster !== undefined && restoredBy(cluster) !== requestOf(restore)) {

@@ -13,7 +13,7 @@ import {
 } from "../../cluster/objects/index.ts";
 import type { Resolution } from "../../cluster/observe/index.ts";
 import { lookUp } from "../../cluster/plan/index.ts";
-import type { EtcdCluster, ResolvedSource } from "../../types/index.ts";
+import { type EtcdCluster, type ResolvedSource, withLastLine } from "../../types/index.ts";
 import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
@@ -64,7 +64,7 @@ function latchSource(
   const refusal = refusedSize(observed, source);
   if (refusal !== undefined) {
     const next = "Nothing was changed. Fix the cause, then create a new EtcdRestore.";
-    return end(observed, "Failed", `${refusal}. ${next}`);
+    return end(observed, "Failed", withLastLine(refusal, next));
   }
   const more = isNew ? { source } : { source, ...uidOf(cluster) };
   const status = inPhase(restore, "PreFlight", `found ${sourceText(source)}`, now, more);
@@ -89,7 +89,7 @@ function refusedSize(
   // Nothing has validated spec.clusterSpec yet.
   if (typeof restore.spec.clusterSpec?.storage?.size !== "string") return undefined;
   const { message, size } = sizeRefusal(buildCluster(restore), sizes) ?? {};
-  return size && `in the new cluster's spec (spec.clusterSpec, or --size=${size}), ${message}`;
+  return size && `${message} in the new cluster's spec (spec.clusterSpec, or --size=${size})`;
 }
 
 function sourceText({ uri, revision, point }: ResolvedSource): string {

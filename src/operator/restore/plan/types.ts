@@ -58,8 +58,11 @@ export function problemSuffix(cluster: EtcdCluster, transition?: Transition): st
   if (lost !== undefined) return `; now: ${lost.message}`;
   const degraded = conditionOf(cluster, "Degraded");
   if (degraded?.status !== "True") return "";
+  // Any other problem is that of the restore's own Job or seed, or holds it up.
+  if (degraded.reason !== "QuorumLost") return `; now: ${degraded.message}`;
   // The incident's message would advise the restore that is running.
-  const isExpected =
-    degraded.reason === "QuorumLost" && transition !== undefined && transition.phase !== "Growing";
-  return isExpected ? "; clients are not served until the switch" : `; now: ${degraded.message}`;
+  if (transition !== undefined && transition.phase !== "Growing")
+    return "; clients are not served until the switch";
+  const { namespace, name } = cluster.metadata;
+  return `; the cluster reports QuorumLost\n- If that lasts, run kubectl quoin -n ${namespace} status ${name}`;
 }

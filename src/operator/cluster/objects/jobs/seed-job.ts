@@ -245,9 +245,9 @@ function seedMemoryMiB(cluster: EtcdCluster, source: SeedSource): number | undef
   return bytes === undefined ? latchedMemoryRequestMiB(cluster) : memoryForDataMiB(cluster, bytes);
 }
 
-/** Ends the message about a restore's pod that is refused or cannot run. */
+/** A choice in the message about a restore's pod that is refused or cannot run. */
 export const restoreResourcesAdvice =
-  "if its resources are the cause, set job.resources in spec.bootstrap.restore, or in a new EtcdRestore";
+  "If its resources are the cause, set job.resources in spec.bootstrap.restore, or in a new EtcdRestore";
 
 function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[]): V1PodSpec {
   if (source.kind === "restore") return restorePodSpec(spec, source.restore, env);

@@ -14,13 +14,7 @@ import {
   type StatefulSet,
   type Volume,
 } from "../../../types/index.ts";
-import {
-  containerName,
-  hasCondition,
-  isReady,
-  podName,
-  restoreResourcesAdvice,
-} from "../../objects/index.ts";
+import { containerName, hasCondition, isReady, podName } from "../../objects/index.ts";
 import type { PodFault } from "../types.ts";
 import type { Objects } from "./incarnations.ts";
 
@@ -58,8 +52,9 @@ export async function findPodFault(
   const owners = [...sets.filter((it) => it.spec?.replicas !== 0), ...jobs.filter(isUnfinished)];
   for (const owner of owners.filter(isLate)) {
     const refusal = await podRefusal(owner, pods, source);
-    const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}${adviceFor(owner)}`;
-    if (refusal !== undefined) return { ...refusedPod(refusal), message };
+    const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}`;
+    if (refusal !== undefined)
+      return { ...refusedPod(refusal), message, isOfRestore: isOfRestore(owner) };
   }
   const awaited = volumes.filter((volume) => pods.some((pod) => mayWaitFor(pod, volume)));
   const found = await Promise.all([
@@ -98,9 +93,9 @@ function mayWaitFor({ status }: Pod, { metadata }: Volume): boolean {
  * A restore's Job gets advice on its own resources, because spec.resources would change the members
  * too.
  */
-function adviceFor({ spec }: StatefulSet | Job): string {
+function isOfRestore({ spec }: StatefulSet | Job): boolean {
   const args = spec?.template.spec?.containers.find((it) => it.name === containerName)?.args ?? [];
-  return args[1] === "restore" || args[1] === "standby" ? `; ${restoreResourcesAdvice}` : "";
+  return args[1] === "restore" || args[1] === "standby";
 }
 
 const isUnfinished = (job: Job): boolean =>

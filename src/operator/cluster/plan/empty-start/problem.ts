@@ -14,8 +14,10 @@ import {
   type EarlierSearch,
   type EtcdCluster,
   editRemedy,
+  explain,
   type FoundProblem,
   isClosed,
+  manualRemedy,
   type Remedy,
   restoreObstacle,
   sideOf,
@@ -48,7 +50,11 @@ export function earlierDataProblem(facts: Facts): FoundProblem | undefined {
   return {
     reason: "EarlierDataFound",
     severity: facts.status.emptyStart?.time === undefined ? "Warning" : "Critical",
-    ...advise`this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}. Only if you need none of it, run ${accept}. The schedule then needs a prefix of its own. To bring it back, ${first ? advise`first ${first}` : restore}`,
+    ...explain(
+      `this cluster started empty, but ${folder.uri} has earlier data, up to revision ${earlier.revision} of ${earlier.time}`,
+      advise`To bring it back, ${first ? advise`first ${first}` : restore}`,
+      advise`Only if you need none of it, ${manualRemedy(`run ${accept}`, "the earlier data")}\nThe schedule then needs a prefix of its own`,
+    ),
   };
 }
 

@@ -5,20 +5,29 @@
  * refused.
  */
 
-import { conditionOf, type FoundProblem, type Problem } from "../../../types/index.ts";
+import {
+  conditionOf,
+  type FoundProblem,
+  firstLine,
+  type Problem,
+  withLastLine,
+} from "../../../types/index.ts";
 import type { Plan } from "../types.ts";
 import type { Facts } from "./facts.ts";
 
-/**
- * Separates the cause from the message. No problem's message contains it, so `lastMessage` can
- * split there.
- */
-const afterCause = "; also: ";
+/** What `withCause` adds. Older operators put the cause first, and ended it with "; also: ". */
+const addedCause = /\nAlso [A-Z]\w+: .*$|^.*; also: /;
 
-/** The cause comes first, because the message may end with a command to copy. */
+/**
+ * A condition shows one problem, and Helm and Flux show no more than that. So its last line names
+ * the cause, without the cause's choices.
+ */
 export function withCause({ reason, message }: Problem, cause: FoundProblem | undefined): Problem {
-  const isOther = cause !== undefined && cause.reason !== reason;
-  return { reason, message: isOther ? cause.message + afterCause + message : message };
+  if (cause === undefined || cause.reason === reason) return { reason, message };
+  return {
+    reason,
+    message: withLastLine(message, `Also ${cause.reason}: ${firstLine(cause.message)}`),
+  };
 }
 
 /**
@@ -29,7 +38,7 @@ export function lastMessage(facts: Facts): string {
   const last = conditionOf(facts.cluster, "Degraded");
   const listed = facts.status.problems?.find((it) => it.reason === last?.reason);
   // An older operator or CRD has stored no list.
-  return listed?.message ?? last?.message.split(afterCause).at(-1) ?? "";
+  return listed?.message ?? last?.message.replace(addedCause, "") ?? "";
 }
 
 /** How status shows that a problem is that of the Job which is now being repeated. */
@@ -59,7 +68,7 @@ export function problemOfLastAttempt(
 /** Status identifies a step only by its message, so the failure begins with that. */
 export const stepFailure = (plan: Plan, error: string): Problem => ({
   reason: "StepFailed",
-  message: `${plan.message}: ${error}`.slice(0, 1_000),
+  message: `${firstLine(plan.message)}: ${error}`.slice(0, 1_000),
 });
 
 /** A step's failure stays in status while the same step is tried again. */

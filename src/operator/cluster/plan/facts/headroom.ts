@@ -20,7 +20,7 @@ const spareMiB = initialMemoryMiB;
 
 const quotaAdvice = (key: string, lackingMiB: number): string | undefined =>
   lackingMiB > 0
-    ? `the namespace's ResourceQuota lacks ${Math.ceil(lackingMiB)}Mi of ${key}, see kubectl describe quota`
+    ? `the namespace's ResourceQuota lacks ${Math.ceil(lackingMiB)}Mi of ${key}. See kubectl describe quota`
     : undefined;
 
 /** Why not all members can request this much. Those that have yet to join count too. */
@@ -52,7 +52,7 @@ export function restartObstacle(
   const isLarger = limitMiB > (memoryLimitMiB(cluster) ?? 0);
   const requestMiB = Math.min(latchedMiB, ...(isLarger ? grantedMiB : []));
   if (limitMiB > Math.min(headroom.limitMaxMiB, requestMiB * headroom.limitPerRequestMax))
-    return `the namespace's LimitRange refuses a memory limit of ${limitMiB}Mi, see kubectl describe limitrange`;
+    return `the namespace's LimitRange refuses a memory limit of ${limitMiB}Mi. See kubectl describe limitrange`;
   const pods = members.filter((it) => it.pod !== undefined).length;
   const moreMiB =
     Math.max(pods, cluster.spec.replicas) * limitMiB - pods * (memoryLimitMiB(cluster) ?? 0);

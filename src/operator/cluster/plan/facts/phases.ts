@@ -190,8 +190,8 @@ export function failureAdvice(report: JobFailure, isStandbyWithHistory = false):
   if (needed !== undefined) {
     const upgrade = `set spec.version or spec.image to ${needed}`;
     return isStandbyWithHistory
-      ? `The cluster's image is too old to move a standby to another history: ${upgrade}, or remove source.history.`
-      : `The cluster's image is too old for this restore: ${upgrade}. It said: ${report.message}`;
+      ? `The cluster's image is too old to move a standby to another history. To go on, ${upgrade}, or remove source.history.`
+      : `The cluster's image is too old for this restore. To go on, ${upgrade}. It said: ${report.message}`;
   }
   const message = inResourceTerms(report.message);
   return hasReason(report, "ArtifactMissing")

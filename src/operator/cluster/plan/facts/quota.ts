@@ -5,7 +5,14 @@
 
 import { fillsQuota } from "../../../../backup/index.ts";
 import { binarySize } from "../../../../lib/text/sizes.ts";
-import type { EtcdCluster, Problem, QuotaStatus } from "../../../types/index.ts";
+import {
+  advise,
+  type EtcdCluster,
+  explain,
+  type MessageLine,
+  type Problem,
+  type QuotaStatus,
+} from "../../../types/index.ts";
 import { compactsForQuota, quotaBytes, serverQuotaBytes } from "../../objects/index.ts";
 import type { Facts } from "./facts.ts";
 
@@ -61,20 +68,28 @@ export function quotaProblem(facts: Facts): Problem<"Alarm" | "DatabaseNearQuota
   const quota = `the quota of ${binarySize(quotaBytes(facts.cluster))}`;
   const isNear = usedBytes(facts) >= quotaWarningShare * quotaBytes(facts.cluster);
   if (facts.members.some((it) => it.probe?.alarms.includes("NOSPACE"))) {
-    const cause = facts.members.some((it) => it.probe?.memoryFull)
-      ? "keys and leases have filled their memory: compact, delete keys or raise the memory limit"
-      : undefined;
+    const isMemoryFull = facts.members.some((it) => it.probe?.memoryFull);
     const isFull = fillsQuota(usedBytes(facts), quotaBytes(facts.cluster));
     const state = isNear
-      ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}: ${advice(facts)}`
+      ? `the data ${isFull ? "has filled" : "takes over 80 % of"} ${quota}`
       : `the data is below ${quota} now`;
-    const message = `puts are refused (alarm:NOSPACE); ${cause ?? state}. Clear the alarm with etcdctl alarm disarm once there is room`;
-    return { reason: "Alarm", message };
+    const room = isMemoryFull
+      ? [advise`To make room, compact, delete keys or raise the memory limit`]
+      : isNear
+        ? roomAdvice(facts)
+        : [];
+    const advice = explain(
+      `puts are refused (alarm:NOSPACE); ${isMemoryFull ? "keys and leases have filled their memory" : state}`,
+      "Clear the alarm with etcdctl alarm disarm once there is room",
+      ...room,
+    );
+    return { reason: "Alarm", ...advice };
   }
-  const message = isOverQuota(facts)
-    ? `the data exceeds ${quota}, so puts are refused: ${advice(facts)}`
-    : `the data takes over 80 % of ${quota}, and puts are refused at 100 %: ${advice(facts)}`;
-  return isNear ? { reason: "DatabaseNearQuota", message } : undefined;
+  if (!isNear) return undefined;
+  const summary = isOverQuota(facts)
+    ? `the data exceeds ${quota}, so puts are refused`
+    : `the data takes over 80 % of ${quota}, and puts are refused at 100 %`;
+  return { reason: "DatabaseNearQuota", ...explain(summary, ...roomAdvice(facts)) };
 }
 
 /** Larger volumes raise only a default quota that is below its maximum. */
@@ -84,17 +99,27 @@ function quotaField(cluster: EtcdCluster): string {
   return follows ? "spec.storage.size" : "spec.etcdOptions.quotaBackendBytes";
 }
 
-function advice({ cluster, voters }: Facts): string {
+function roomAdvice({ cluster, voters }: Facts): MessageLine[] {
   const raise = cluster.spec.storage.maxSize
     ? "raise spec.storage.maxSize if the volumes have reached it"
     : `raise the quota by ${quotaField(cluster)}`;
+  const toRaise = advise`To keep all data, ${raise}`;
   if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
-    return `run etcdctl compact if old history takes the space, or ${raise}. spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version`;
+    return [
+      "spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version",
+      toRaise,
+      advise`Or run etcdctl compact if old history takes the space`,
+    ];
   if (compactsForQuota(cluster))
-    return `if this lasts, delete keys or ${raise}. History is compacted once it is a minute old`;
-  const state =
-    cluster.spec.etcdOptions?.autoCompactionRetention === undefined
-      ? ". Automatic compaction is off"
-      : "";
-  return `set spec.etcdOptions.quotaCompaction to true if old history takes the space, or ${raise}${state}`;
+    return [
+      "History is compacted once it is a minute old",
+      toRaise,
+      advise`Or, if this lasts, delete keys`,
+    ];
+  return [
+    cluster.spec.etcdOptions?.autoCompactionRetention === undefined &&
+      "Automatic compaction is off",
+    toRaise,
+    advise`Or set spec.etcdOptions.quotaCompaction to true if old history takes the space`,
+  ];
 }

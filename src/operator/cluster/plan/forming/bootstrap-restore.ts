@@ -13,6 +13,7 @@ import {
   type BootstrapRestore,
   conflictingFields,
   droppedRestoreFieldAdvice,
+  explain,
   filledSeed,
   hasTarget,
   overruledFields,
@@ -22,6 +23,7 @@ import {
   sideOf,
   type Transition,
   usedTakeOver,
+  withLastLine,
 } from "../../../types/index.ts";
 import {
   type BackupSearch,
@@ -174,7 +176,7 @@ export function bootstrapFilled(facts: Facts): Plan | undefined {
   const seed = facts.members.find((it) => it.name === transition?.seed);
   const refusal = transition && refusedSize(facts, transition, seed);
   if (refusal !== undefined) {
-    const message = `${refusal}. No cluster was formed and the backup is untouched.`;
+    const message = withLastLine(refusal, "No cluster was formed and the backup is untouched");
     const wait = waitPlan("Restoring", "the backup does not fit", 10_000);
     return { ...wait, problem: { reason: "RestoreFailed", message } };
   }
@@ -214,7 +216,11 @@ export function bootstrapValidated(facts: Facts): Plan | undefined {
   if (problem !== undefined) {
     return stopPlan(
       "RestoreInvalid",
-      advise`${transition.seed} does not match the restored backup: ${problem}. The backup is untouched. To restore it again, ${dropSeed(facts, transition)}`,
+      explain(
+        `${transition.seed} does not match the restored backup: ${problem}`,
+        "The backup is untouched",
+        advise`To restore it again, ${dropSeed(facts, transition)}`,
+      ),
     );
   }
   const wait = awaitSeedAccess(facts, transition);

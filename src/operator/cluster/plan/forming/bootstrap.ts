@@ -8,6 +8,7 @@
 import { changedCodes, parseArtifactKey } from "../../../../backup/index.ts";
 import {
   advise,
+  explain,
   failureOf,
   filledSeed,
   hasReason,
@@ -285,20 +286,21 @@ function foundVolumes(facts: Facts): Plan {
       `adopting the cluster on ${names}`,
     );
   }
-  let why = "";
-  if (tokens.size === 0) why = "no member has ever started on them; ";
-  if (tokens.size > 1) why = "they belong to more than one cluster; ";
   const { restore, import: imported } = facts.intent;
   const withoutPair = restore ? "restore the backup" : imported ? "import anew" : "start empty";
   const afterDiscard =
     facts.intent.kind === "Pair"
       ? "take the pair's data from the storage without the writes that were not archived"
       : withoutPair;
-  const adopt = tokens.size === 0 ? "" : "Adopt (run the cluster they hold) or ";
-  return stopPlan(
-    "VolumesFound",
-    `set spec.bootstrap.existingVolumes to ${adopt}Discard (${afterDiscard}, keep them detached): ${why}volumes of this name exist: ${names}`,
+  const advice = explain(
+    `volumes of this name exist: ${names}`,
+    tokens.size === 0 && "No member has ever started on them",
+    tokens.size > 1 && "They belong to more than one cluster",
+    tokens.size > 0 &&
+      advise`To run the cluster that they hold, set spec.bootstrap.existingVolumes to Adopt`,
+    advise`To ${afterDiscard}, set spec.bootstrap.existingVolumes to Discard. That keeps them detached`,
   );
+  return stopPlan("VolumesFound", advice);
 }
 
 /** A set of members with one token that is starting, with its seed and the seed's data source. */
@@ -403,7 +405,10 @@ function lostSeedVolume({ cluster }: Facts, name: string): Plan {
   const remedy = repairRemedy("DeleteStatefulSet", command, "any writes that it has taken");
   return stopPlan(
     "SeedVolumeLost",
-    advise`the volume of seed ${name} disappeared before the cluster first answered. To begin again with a new one, ${remedy}`,
+    explain(
+      `the volume of seed ${name} disappeared before the cluster first answered`,
+      advise`To begin again with a new one, ${remedy}`,
+    ),
   );
 }
 
@@ -490,7 +495,7 @@ function fillVolume(
 
 function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: ObservedJob): Plan {
   const name = seedJobName(seed);
-  const retry = `to retry now, delete Job ${name}`;
+  const retry = `To retry now, delete Job ${name}`;
   const failure = failureOf(job);
   // A standby's pod is evicted now and then. That is no failure, because the next pod resumes.
   const isResuming = facts.observed.standby !== undefined && hasReason(failure, "Interrupted");
@@ -501,12 +506,23 @@ function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: O
       failure,
       facts.observed.standby !== undefined && history !== undefined,
     );
-    const shown = advise`${code}: ${advice} No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched; ${repairRemedy("FixJob", remedy(facts, failure, source, retry))}.`;
+    const shown = explain(
+      `${code}: ${advice}`,
+      `No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched`,
+      ...remedies(facts, failure, source, retry).map((it) => advise`${repairRemedy("FixJob", it)}`),
+    );
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", ...shown } };
   }
   if (job.state === "failed") {
-    return stopPlan("SeedJobFailed", `look at the logs of Job ${name}; ${retry}`);
+    return stopPlan(
+      "SeedJobFailed",
+      explain(
+        `Job ${name} has failed without a report`,
+        advise`To find the cause, look at the logs of Job ${name}`,
+        advise`${retry}`,
+      ),
+    );
   }
   const wait = waitPlan(reason, `waiting for Job ${name}`, 2_000);
   const { seedProgress, standby } = facts.observed;
@@ -514,17 +530,25 @@ function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: O
   return { ...wait, problem: seedJobProblem(seed, job, source.kind === "restore") };
 }
 
-function remedy(facts: Facts, failure: JobFailure, source: SeedSource, retry: string): string {
+function remedies(facts: Facts, failure: JobFailure, source: SeedSource, retry: string): string[] {
   if (hasReason(failure, "NotEnoughSpace") && copiesExistingData(source)) {
-    return `raise ${facts.status.standby ? "spec.storage.size" : sizeField(facts.cluster)} to get a larger volume, of ${largerSize(facts)} or more`;
+    return [
+      `To go on, raise ${facts.status.standby ? "spec.storage.size" : sizeField(facts.cluster)} to get a larger volume, of ${largerSize(facts)} or more`,
+    ];
   }
   const isReplay =
     source.kind === "restore" && !source.restore.standby && hasTarget(source.restore.source);
   if (isReplay && hasReason(failure, "TargetUnavailable", ...changedCodes)) {
-    return `give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices), or ${retry}`;
+    return [
+      retry,
+      `To restore an earlier state, give the source an earlier targetTime and no key, or a key and neither target nor history (kubectl quoin backup list shows the choices)`,
+    ];
   }
-  if (source.kind === "pull" || !hasReason(failure, ...changedCodes)) return retry;
-  return `name an older backup in source.location.key (kubectl quoin backup list shows them), or ${retry}`;
+  if (source.kind === "pull" || !hasReason(failure, ...changedCodes)) return [retry];
+  return [
+    retry,
+    `To restore an earlier state, name an older backup in source.location.key (kubectl quoin backup list shows them)`,
+  ];
 }
 
 /**

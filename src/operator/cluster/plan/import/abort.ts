@@ -5,7 +5,13 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { importFinalizer, sharesMembersWithEtcd } from "../../../types/index.ts";
+import {
+  advise,
+  explain,
+  explainStop,
+  importFinalizer,
+  sharesMembersWithEtcd,
+} from "../../../types/index.ts";
 import { labelServes } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import {
@@ -64,10 +70,17 @@ export function returnToOldMembers(facts: Facts): Plan {
 
 function returnObstacle(facts: Facts): string | undefined {
   if (facts.oldMembers.length === 0) {
-    return `no old member is left to return to, so these members have the only data and keep running. To keep them, follow docs/runbooks/import-blocked.md#no-old-member-is-left. To delete them, remove the finalizer ${importFinalizer}`;
+    return explain(
+      "no old member is left to return to, so these members have the only data and keep running",
+      advise`To keep them, follow docs/runbooks/import-blocked.md#no-old-member-is-left`,
+      advise`To delete them, remove the finalizer ${importFinalizer}`,
+    ).message;
   }
   if (!hasCorruptAlarm(facts)) return undefined;
-  return "find the damaged member with etcdctl endpoint hashkv --cluster, remove it, and clear the alarm CORRUPT: the new members may have the only good data";
+  return explainStop(
+    "the alarm CORRUPT is raised, and the new members may have the only good data",
+    "find the damaged member with etcdctl endpoint hashkv --cluster, remove it, and clear the alarm CORRUPT",
+  );
 }
 
 /** The old members come back one at a time. */
@@ -88,8 +101,13 @@ function awaitOldMembers(facts: Facts): Plan | undefined {
   }
   if (!isNextDue) return awaitHealth(facts);
   const advice =
-    "if its pod does not add itself, follow docs/runbooks/import-blocked.md#an-old-member-does-not-come-back. To go on without it, remove its URL from spec.bootstrap.import.endpoints";
-  return waitOrReport(facts, `waiting for old member ${count + 1} of ${wanted} to join`, advice);
+    "follow docs/runbooks/import-blocked.md#an-old-member-does-not-come-back if its pod does not add itself";
+  return waitOrReport(
+    facts,
+    `waiting for old member ${count + 1} of ${wanted} to join`,
+    advice,
+    "remove its URL from spec.bootstrap.import.endpoints, to do without it",
+  );
 }
 
 /** Asks the user to point each of their Services back at the old members. */

@@ -8,7 +8,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { droppedAdvice, failureOf } from "../../../types/index.ts";
+import { droppedAdvice, explainStop, failureOf } from "../../../types/index.ts";
 import { buildPeerCheck, hasTls, peerHostname, tlsOf } from "../../objects/index.ts";
 import { problemOfLastAttempt } from "../facts/degraded.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
@@ -87,7 +87,12 @@ function checkPeers(facts: Facts, clusterId: string): Plan | undefined {
   const failure = peerFailure(facts);
   if (failure !== undefined) return refused(failure);
   if (job.stuck === undefined) return keepingRefusal(facts, wait);
-  return refused(`check spec.image, which must be new enough, and Job ${job.name}: ${job.stuck}`);
+  return refused(
+    explainStop(
+      `Job ${job.name} does not start: ${job.stuck}`,
+      `check spec.image, which must be new enough, and Job ${job.name}`,
+    ),
+  );
 }
 
 function peerFailure({ cluster, observed }: Facts): string | undefined {
@@ -97,7 +102,10 @@ function peerFailure({ cluster, observed }: Facts): string | undefined {
   const trust = hasTls(cluster, "peer")
     ? `, with a certificate of the old peers' authority that names ${name}`
     : "";
-  return `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}: ${failure.message}`;
+  return explainStop(
+    `a pod of this cluster cannot reach the old members: ${failure.message}`,
+    `let pods with the label quoin.dev/cluster=${cluster.metadata.name} reach the old members' peer ports${trust}, ${orSnapshot}`,
+  );
 }
 
 function keepingRefusal(facts: Facts, plan: Plan): Plan {

@@ -8,7 +8,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { optionsOf } from "../../../types/index.ts";
+import { explainStop, optionsOf } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts/facts.ts";
@@ -57,7 +57,9 @@ function failedLearner(facts: Facts, member: ObservedMember): Plan | undefined {
   if (exit === undefined || restarts < 2 || member.probe !== undefined) return undefined;
   if (exit.code === exitJoin || lossOf(facts.cluster, member) !== undefined) return undefined;
   const advice = "fix the cause, or delete this EtcdCluster to cancel the import";
-  return blocked(`${advice}: learner ${member.name} exits with code ${exit.code}: ${exit.message}`);
+  return blocked(
+    explainStop(`learner ${member.name} exits with code ${exit.code}: ${exit.message}`, advice),
+  );
 }
 
 /**
@@ -118,7 +120,10 @@ function awaitHashes(facts: Facts): Plan | undefined {
   const groups = Map.groupBy(hashes.byMember.keys(), (name) => hashes.byMember.get(name));
   const groupsText = [...groups.values()].map((names) => `(${names.join(", ")})`).join(" and ");
   const retry = hashFailure === undefined ? "" : `. Comparing them again failed at ${hashFailure}`;
-  const message = `${groupsText} have different data. Save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says${retry}`;
+  const message = explainStop(
+    `${groupsText} have different data${retry}`,
+    "save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says",
+  );
   return blocked(message, 60_000);
 }
 
@@ -135,7 +140,12 @@ function awaitBackup(facts: Facts): Plan | undefined {
   const { phase, reason: why, message, progress, possiblyStale } = backup.status ?? {};
   if (possiblyStale || phase === "Failed" || phase === "Unknown") {
     const what = possiblyStale ? "it was taken without a quorum" : message;
-    return blocked(`fix the cause, then delete EtcdBackup ${name} to try again: ${what}`);
+    return blocked(
+      explainStop(
+        `backup ${name} cannot be used: ${what}`,
+        `fix the cause, then delete EtcdBackup ${name} to try again`,
+      ),
+    );
   }
   if (phase === "Succeeded")
     return latchImport(facts, { backup: name }, `backup ${name} succeeded`);

@@ -4,7 +4,7 @@
  */
 
 import { hostOf } from "../../../etcd/index.ts";
-import { importFinalizer } from "../../../types/index.ts";
+import { explainStop, importFinalizer } from "../../../types/index.ts";
 import type { OldMember } from "../../observe/types.ts";
 import {
   type Facts,
@@ -45,13 +45,13 @@ export const namesOf = (members: readonly { readonly name: string }[]): string =
 const waitMsMax = 60_000;
 
 /** A wait that becomes a problem if it lasts. */
-export function waitOrReport(facts: Facts, message: string, advice: string): Plan {
+export function waitOrReport(facts: Facts, message: string, ...steps: string[]): Plan {
   const wait = waitPlan(reason, message, 1_000);
   const isSame = facts.status.conditions?.some(
     (it) => it.type === "Progressing" && it.message === message,
   );
   if (!isSame || msSince(facts, facts.status.waitingSince) < waitMsMax) return wait;
-  return { ...wait, problem: { reason: "ImportBlocked", message: `${message}: ${advice}` } };
+  return { ...wait, problem: { reason: "ImportBlocked", message: explainStop(message, ...steps) } };
 }
 
 /** Between two restarts all old members are healthy, so their health does not show a rollout. */
@@ -82,7 +82,10 @@ function scaledTooFar(facts: Facts): Plan | undefined {
   if (replicas === undefined || replicas >= allowed) return undefined;
   const { command } = scaleAction(facts, count);
   return blocked(
-    `scale the old StatefulSet back up, since ${count} of its pods are still members: ${command}`,
+    explainStop(
+      `${count} pods of the old StatefulSet are still members`,
+      `scale the old StatefulSet back up: ${command}`,
+    ),
   );
 }
 
@@ -95,11 +98,14 @@ export function awaitHealth(facts: Facts): Plan | undefined {
     facts.oldMembers.length === 1 ? ". The import can then no longer be cancelled" : "";
   const advice =
     old[0] === undefined
-      ? "look at its pod and its log"
-      : `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(facts)}. If it is gone for good, run etcdctl member remove ${old[0].id}${consequence}`;
+      ? ["look at its pod and its log"]
+      : [
+          `start it, and check that spec.bootstrap.import.endpoints has its URL${endpointErrors(facts)}`,
+          `run etcdctl member remove ${old[0].id}, if it is gone for good${consequence}`,
+        ];
   return (
     scaledTooFar(facts) ??
-    waitOrReport(facts, `waiting for ${namesOf(down)} to become healthy`, advice)
+    waitOrReport(facts, `waiting for ${namesOf(down)} to become healthy`, ...advice)
   );
 }
 
@@ -120,7 +126,10 @@ export function loginAdvice(facts: Facts, denied: string): string {
   const secret = facts.cluster.spec.auth?.secretRef?.name;
   const where = secret ? `Secret ${secret}` : "a Secret, and name it in spec.auth.secretRef.name";
   const advice = `put the username and the password of a user who has the role root into ${where}`;
-  return `${advice}: the old cluster refuses the operator (${facts.observed.userProblem ?? denied})`;
+  return explainStop(
+    `the old cluster refuses the operator (${facts.observed.userProblem ?? denied})`,
+    advice,
+  );
 }
 
 /** Undefined if this member leads already. */

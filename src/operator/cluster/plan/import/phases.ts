@@ -9,6 +9,7 @@
 import {
   type BootstrapImport,
   type EtcdClusterStatus,
+  explainStop,
   type ImportStatus,
   importFinalizer,
   sharesMembersWithEtcd,
@@ -52,7 +53,10 @@ export function syncFinalizer(facts: Facts): Plan | undefined {
   const hasVolumes = facts.observed.foreignVolumes.length > 0 || facts.members.length > 0;
   if (!isNeeded && facts.status.import === undefined && hasVolumes) {
     return blocked(
-      "do not delete this EtcdCluster, and follow docs/runbooks/import-blocked.md#the-status-was-lost: it has lost the status of its import, and its members may vote in the old cluster",
+      explainStop(
+        "this cluster has lost the status of its import, and its members may vote in the old cluster",
+        "do not delete this EtcdCluster, and follow docs/runbooks/import-blocked.md#the-status-was-lost",
+      ),
     );
   }
   return setFinalizer(

@@ -8,7 +8,12 @@
  */
 
 import { hostOf } from "../../../etcd/index.ts";
-import { type BootstrapImport, lacksEncryption, type Service } from "../../../types/index.ts";
+import {
+  type BootstrapImport,
+  explainStop,
+  lacksEncryption,
+  type Service,
+} from "../../../types/index.ts";
 import {
   aliasHosts,
   certificateSource,
@@ -77,10 +82,16 @@ function tlsMismatch(facts: Facts, portName: TlsPortName, url: string): string |
   const mode = tlsOf(facts.cluster)[portName];
   if (!url.startsWith("https:")) {
     if (mode === "Disabled") return undefined;
-    return `set spec.tls.${portName}.mode to Disabled, and switch TLS on after the import: the old ${portName} URL ${url} has no TLS`;
+    return explainStop(
+      `the old ${portName} URL ${url} has no TLS`,
+      `set spec.tls.${portName}.mode to Disabled, and switch TLS on after the import`,
+    );
   }
   if (mode === "Disabled" || mode === "Operator") {
-    return `set spec.tls.${portName}.mode to Secret or CertManager, with certificates of the old cluster's authority, ${orSnapshot}: the old ${portName} URL ${url} has TLS`;
+    return explainStop(
+      `the old ${portName} URL ${url} has TLS`,
+      `set spec.tls.${portName}.mode to Secret or CertManager, with certificates of the old cluster's authority, ${orSnapshot}`,
+    );
   }
   return wrongCertificate(facts, portName, certificateSource(facts.cluster, portName));
 }
@@ -88,22 +99,34 @@ function tlsMismatch(facts: Facts, portName: TlsPortName, url: string): string |
 function snapshotTls(_: Facts, { endpoints, tlsSecretRef }: BootstrapImport): string | undefined {
   if (endpoints[0]?.startsWith("https:") === (tlsSecretRef !== undefined)) return undefined;
   return tlsSecretRef === undefined
-    ? `name a Secret with the old cluster's ca.crt in ${field}.tlsSecretRef: ${endpoints[0]} has TLS`
-    : `remove ${field}.tlsSecretRef: ${endpoints[0]} has no TLS`;
+    ? explainStop(
+        `${endpoints[0]} has TLS`,
+        `name a Secret with the old cluster's ca.crt in ${field}.tlsSecretRef`,
+      )
+    : explainStop(`${endpoints[0]} has no TLS`, `remove ${field}.tlsSecretRef`);
 }
 
 function access(facts: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
   const [url] = old?.forbidden ?? [];
   if (url !== undefined)
-    return `replace ${url} in ${field}.endpoints, or start its pod: ${old?.errors.get(url)}`;
+    return explainStop(
+      `${url} may not be used: ${old?.errors.get(url)}`,
+      `replace ${url} in ${field}.endpoints, or start its pod`,
+    );
   if (old?.denied !== undefined) return loginAdvice(facts, old.denied);
   if (facts.observed.userProblem !== undefined) return facts.observed.userProblem;
   const ids = new Set(answersOf(facts).map((it) => it.clusterId));
   if (ids.size > 1) {
-    return `give ${field}.endpoints of one cluster: they answer as ${[...ids].sort().join(" and ")}`;
+    return explainStop(
+      `the endpoints answer as ${[...ids].sort().join(" and ")}`,
+      `give ${field}.endpoints of one cluster`,
+    );
   }
   if (old?.survey !== undefined) return undefined;
-  return `check ${field}.endpoints, and that the operator's pod can resolve and reach them: no quorum of the old cluster answers${endpointErrors(facts)}`;
+  return explainStop(
+    `no quorum of the old cluster answers${endpointErrors(facts)}`,
+    `check ${field}.endpoints, and that the operator's pod can resolve and reach them`,
+  );
 }
 
 function version(facts: Facts, { mode }: BootstrapImport): string | undefined {
@@ -112,9 +135,10 @@ function version(facts: Facts, { mode }: BootstrapImport): string | undefined {
     if (log !== undefined) continue;
     const minor = Number(/^3\.(\d+)\./.exec(version)?.[1]);
     const what = `the old cluster runs etcd ${version}`;
-    if (!(minor <= 7)) return `downgrade to etcd 3.7 first: ${what}`;
-    if (minor < 4) return `upgrade to etcd 3.5 first: ${what}`;
-    if (minor === 4 && mode !== "Snapshot") return `upgrade to etcd 3.5, ${orSnapshot}: ${what}`;
+    if (!(minor <= 7)) return explainStop(what, "downgrade to etcd 3.7 first");
+    if (minor < 4) return explainStop(what, "upgrade to etcd 3.5 first");
+    if (minor === 4 && mode !== "Snapshot")
+      return explainStop(what, `upgrade to etcd 3.5, ${orSnapshot}`);
   }
   return undefined;
 }
@@ -126,15 +150,24 @@ function endpoints(
 ): string | undefined {
   const shared = asked.endpoints.find((url) => aliasHosts(facts.cluster).includes(hostOf(url)));
   if (shared !== undefined) {
-    return `replace ${shared} in ${field}.endpoints by the URL of each old member: that Service will lead to the new members`;
+    return explainStop(
+      `the Service of ${shared} will lead to the new members`,
+      `replace ${shared} in ${field}.endpoints by the URL of each old member`,
+    );
   }
   const learner = observed.members.find((it) => it.learner);
   if (learner !== undefined) {
-    return `promote or remove member ${learner.id} (${learner.peerUrl}): there can be only one learner`;
+    return explainStop(
+      "the old cluster has a learner, and there can be only one learner",
+      `promote or remove member ${learner.id} (${learner.peerUrl})`,
+    );
   }
   const silent = observed.members.find((it) => !isOldHealthy(it));
   if (silent === undefined) return undefined;
-  return `list the client URL of each old member in ${field}.endpoints, and start those that are down: ${silent.name} (peer URL ${silent.peerUrl}) does not answer${endpointErrors(facts)}`;
+  return explainStop(
+    `${silent.name} (peer URL ${silent.peerUrl}) does not answer${endpointErrors(facts)}`,
+    `list the client URL of each old member in ${field}.endpoints, and start those that are down`,
+  );
 }
 
 /** A single member often has etcd's default peer URL, since nobody has ever dialled it. */
@@ -145,27 +178,42 @@ function peerUrls(_: Facts, __: BootstrapImport, { old }: ObservedImport): strin
     (it) => it.peerUrls.length > 1 || it.peerUrls.some(isLocal),
   );
   if (member === undefined) return undefined;
-  return `give ${member.name} one peer URL that other pods can reach (etcdctl member update ${member.id} --peer-urls=URL), ${orSnapshot}: it has ${member.peerUrls.join(", ")}`;
+  return explainStop(
+    `other pods need one peer URL of ${member.name}, and it has ${member.peerUrls.join(", ")}`,
+    `give ${member.name} one peer URL that other pods can reach (etcdctl member update ${member.id} --peer-urls=URL), ${orSnapshot}`,
+  );
 }
 
 export function alarmRefusal(facts: Facts): string | undefined {
   const raised = new Set(answersOf(facts).flatMap((it) => it.alarms));
   if (raised.size === 0) return undefined;
-  return `remove the cause of the alarm, then run etcdctl alarm disarm: the old cluster reports ${[...raised].sort().join(" and ")}`;
+  return explainStop(
+    `the old cluster reports ${[...raised].sort().join(" and ")}`,
+    "remove the cause of the alarm, then run etcdctl alarm disarm",
+  );
 }
 
 function keys(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | undefined {
   const count = old?.survey?.reservedKeys;
   if (!count) return undefined;
-  return `move or delete the ${count} keys that begin with sixteen 0xff bytes: Quoin reserves that range`;
+  return explainStop(
+    "the old cluster has keys in a range that Quoin reserves",
+    `move or delete the ${count} keys that begin with sixteen 0xff bytes`,
+  );
 }
 
 function v2Api(facts: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
   if (old?.survey?.hasV2Keys) {
-    return `set ${field}.mode to Snapshot, and copy the v2 keys with quoin util v2-copy: the old cluster has v2 keys, which a new member cannot follow`;
+    return explainStop(
+      "the old cluster has v2 keys, which a new member cannot follow",
+      `set ${field}.mode to Snapshot, and copy the v2 keys with quoin util v2-copy`,
+    );
   }
   if (facts.cluster.spec.etcdOptions?.enableV2 !== true) return undefined;
-  return "set spec.etcdOptions.enableV2 only after the import: the old members would show Quoin's v2 keys as v3 keys";
+  return explainStop(
+    "with enableV2, the old members would show Quoin's v2 keys as v3 keys",
+    "set spec.etcdOptions.enableV2 only after the import",
+  );
 }
 
 /**
@@ -179,21 +227,30 @@ export function sizeRefusal(facts: Facts): string | undefined {
   const { storage } = facts.cluster.spec;
   const what = `the old cluster has ${used} MiB of data`;
   if (mib(quantityBytes(storage.size)) < file + 2 * used) {
-    return `raise spec.storage.size from ${storage.size} to ${file + 6 * used}Mi or more: ${what} in a file of ${file} MiB`;
+    return explainStop(
+      `${what} in a file of ${file} MiB`,
+      `raise spec.storage.size from ${storage.size} to ${file + 6 * used}Mi or more`,
+    );
   }
   const quota = mib(quotaBytes(facts.cluster));
   if (quota >= 1.25 * used) return undefined;
   const first = storage.maxSize
     ? "remove spec.storage.maxSize until the import has completed, and "
     : "";
-  return `${first}set spec.etcdOptions.quotaBackendBytes to the old cluster's quota, and at least to ${Math.ceil(1.25 * used) * 2 ** 20}: ${what}, and the new quota is ${quota} MiB`;
+  return explainStop(
+    `${what}, and the new quota is ${quota} MiB`,
+    `${first}set spec.etcdOptions.quotaBackendBytes to the old cluster's quota, and at least to ${Math.ceil(1.25 * used) * 2 ** 20}`,
+  );
 }
 
 export function replicasRefusal(facts: Facts): string | undefined {
   const replicasMin =
     facts.status.import?.sourceReplicas ?? facts.observed.import?.members.length ?? 0;
   if (facts.cluster.spec.replicas >= replicasMin) return undefined;
-  return `set spec.replicas to ${replicasMin} or more, and lower it after the import: with ${facts.cluster.spec.replicas}, the cluster would survive fewer failures during the move`;
+  return explainStop(
+    `with ${facts.cluster.spec.replicas} in spec.replicas, the cluster would survive fewer failures during the move`,
+    `set spec.replicas to ${replicasMin} or more, and lower it after the import`,
+  );
 }
 
 function clientCertificates(
@@ -204,7 +261,10 @@ function clientCertificates(
   if (!hasTls(facts.cluster, "client")) return undefined;
   const { isCertificateOptional, hosts = [] } = observed.old?.survey ?? {};
   if (isCertificateOptional) {
-    return `give every client a certificate and turn on --client-cert-auth in the old cluster, ${orSnapshot}: the old members accept clients without a certificate, and the new ones would refuse them`;
+    return explainStop(
+      "the old members accept clients without a certificate, and the new ones would refuse them",
+      `give every client a certificate and turn on --client-cert-auth in the old cluster, ${orSnapshot}`,
+    );
   }
   const secret = memberSecretName(facts.cluster, "client");
   const own = secretOf(facts, secret)?.certificate?.hosts ?? [];
@@ -230,7 +290,10 @@ function statefulSet(
     const [guess] = observed.members.flatMap((it) => pod.exec(hostOf(it.peerUrl))?.[1] ?? []);
     const isShared = observed.members.every((it) => hostOf(it.peerUrl).startsWith(`${guess}-`));
     if (guess === undefined || !isShared) return undefined;
-    return `set ${field}.statefulSet to ${guess}: it must shrink in step, or its pods would add the removed members again`;
+    return explainStop(
+      `StatefulSet ${guess} must shrink in step, or its pods would add the removed members again`,
+      `set ${field}.statefulSet to ${guess}`,
+    );
   }
   if (observed.replicas === undefined) return statefulSetRefusal(facts);
   const ordinals = new Set(observed.members.map((it) => ordinalOf(facts, it)));
@@ -241,7 +304,10 @@ function statefulSet(
     return undefined;
   }
   const urls = observed.members.map((it) => it.peerUrl).join(", ");
-  return `correct ${field}.statefulSet, or finish scaling it: the ${observed.replicas} pods of StatefulSet ${name} are not the members ${urls}`;
+  return explainStop(
+    `the ${observed.replicas} pods of StatefulSet ${name} are not the members ${urls}`,
+    `correct ${field}.statefulSet, or finish scaling it`,
+  );
 }
 
 export function statefulSetRefusal(facts: Facts): string | undefined {
@@ -249,9 +315,10 @@ export function statefulSetRefusal(facts: Facts): string | undefined {
   const { replicas, members = [] } = facts.observed.import ?? {};
   if (name === undefined) return undefined;
   const advice = `correct or remove ${field}.statefulSet`;
-  if (replicas === undefined) return `${advice}: there is no StatefulSet ${name} in this namespace`;
+  if (replicas === undefined)
+    return explainStop(`there is no StatefulSet ${name} in this namespace`, advice);
   const other = members.find((it) => ordinalOf(facts, it) < 0);
-  return other && `${advice}: member ${other.name} is no pod of StatefulSet ${name}`;
+  return other && explainStop(`member ${other.name} is no pod of StatefulSet ${name}`, advice);
 }
 
 export function servicesRefusal(facts: Facts): string | undefined {
@@ -267,14 +334,18 @@ export function servicesRefusal(facts: Facts): string | undefined {
 }
 
 function serviceFault(name: string, service: Service | undefined): string | undefined {
-  const unfit = `replace ${name} in spec.serviceAliases: that Service`;
-  if (service === undefined) return `${unfit} does not exist`;
+  const unfit = (fault: string): string =>
+    explainStop(`Service ${name} ${fault}`, `replace ${name} in spec.serviceAliases`);
+  if (service === undefined) return unfit("does not exist");
   const { clusterIP, selector, publishNotReadyAddresses, ports: own = [] } = service.spec ?? {};
   if (clusterIP === "None")
-    return `${unfit} is headless, and the old members may need it to find each other`;
-  if (selector === undefined) return `${unfit} has no selector`;
+    return unfit("is headless, and the old members may need it to find each other");
+  if (selector === undefined) return unfit("has no selector");
   if (publishNotReadyAddresses) {
-    return `turn off publishNotReadyAddresses in Service ${name}: it would lead to learners`;
+    return explainStop(
+      `Service ${name} would lead to learners`,
+      `turn off publishNotReadyAddresses in Service ${name}`,
+    );
   }
   const fits = own.some(({ targetPort }) => targetPort === "client" || targetPort === ports.client);
   return fits ? undefined : `Service ${name} needs a targetPort that is ${ports.client} or client`;
@@ -286,8 +357,14 @@ export function scheduleFault(facts: Facts): string | undefined {
   if (name === undefined) return undefined;
   const owner = schedule?.spec.clusterRef.name;
   if (schedule === undefined || owner !== facts.cluster.metadata.name) {
-    return `name a schedule of this cluster in ${field}.backup.scheduleRef: EtcdBackupSchedule ${name} ${owner ? `backs up ${owner}` : "does not exist"}`;
+    return explainStop(
+      `EtcdBackupSchedule ${name} ${owner ? `backs up ${owner}` : "does not exist"}`,
+      `name a schedule of this cluster in ${field}.backup.scheduleRef`,
+    );
   }
   if (!lacksEncryption(schedule)) return undefined;
-  return `follow condition Ready of EtcdBackupSchedule ${name}: it has lost its spec.encryption`;
+  return explainStop(
+    `EtcdBackupSchedule ${name} has lost its spec.encryption`,
+    `follow condition Ready of EtcdBackupSchedule ${name}`,
+  );
 }

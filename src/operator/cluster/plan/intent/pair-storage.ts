@@ -9,6 +9,7 @@ import {
   type BootstrapRestore,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  explainStop,
   otherSideOf,
   type SourceLocation,
   type StandbySpec,
@@ -21,17 +22,29 @@ import type { Observed } from "../../observe/types.ts";
 export function pairSchedule({ cluster, handover }: Observed): EtcdBackupSchedule | string {
   const { sides = [], scheduleRef } = cluster.spec.pair ?? {};
   if (!sides.includes(sideOf(cluster)))
-    return `put ${sideOf(cluster)} into spec.pair.sides: it names only ${sides.join(" and ")}`;
+    return explainStop(
+      `spec.pair.sides names only ${sides.join(" and ")}`,
+      `put ${sideOf(cluster)} into spec.pair.sides`,
+    );
   const [schedule, second] = (handover?.schedules ?? []).filter(
     ({ metadata: { name } }) => (scheduleRef?.name ?? name) === name,
   );
   if (schedule === undefined)
-    return `give this cluster an EtcdBackupSchedule ${scheduleRef ? `named ${scheduleRef.name} ` : ""}with continuous: the sides of a pair coordinate through the storage of their schedules`;
+    return explainStop(
+      "this side has no schedule, and the sides of a pair coordinate through the storage of their schedules",
+      `give this cluster an EtcdBackupSchedule ${scheduleRef ? `named ${scheduleRef.name} ` : ""}with continuous`,
+    );
   const { name } = schedule.metadata;
   if (second !== undefined)
-    return `set spec.pair.scheduleRef: both ${name} and ${second.metadata.name} have continuous`;
+    return explainStop(
+      `both ${name} and ${second.metadata.name} have continuous`,
+      "set spec.pair.scheduleRef",
+    );
   if (schedule.spec.destination.pvc !== undefined)
-    return `give schedule ${name} a destination with s3, gcs or azure: a volume comes back empty with its namespace, and the pair would begin without its data`;
+    return explainStop(
+      "a volume comes back empty with its namespace, and the pair would begin without its data",
+      `give schedule ${name} a destination with s3, gcs or azure`,
+    );
   return schedule;
 }
 
@@ -78,7 +91,13 @@ export function takeOverRefusal(
   schedule: EtcdBackupSchedule | undefined,
 ): string | undefined {
   if (spec.hibernation?.enabled)
-    return "remove spec.hibernation: it would stop the members after the takeover";
+    return explainStop(
+      "spec.hibernation would stop the members after the takeover",
+      "remove spec.hibernation",
+    );
   if (schedule?.spec.suspend !== true) return undefined;
-  return `remove suspend from schedule ${schedule.metadata.name}: nothing would be archived after the takeover`;
+  return explainStop(
+    `schedule ${schedule.metadata.name} is suspended, so nothing would be archived after the takeover`,
+    `remove suspend from schedule ${schedule.metadata.name}`,
+  );
 }

@@ -3,7 +3,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { type Problem, standstillMs } from "../../../types/index.ts";
+import { advise, explain, type Problem, standstillMs } from "../../../types/index.ts";
 import { scaledByQuota } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isHealthy, msSince } from "../facts/facts.ts";
@@ -56,8 +56,11 @@ export function behindProblem(facts: Facts): Problem | undefined {
     const since = behindSince(facts, member);
     if (since === undefined || msSince(facts, since) < scaledByQuota(facts.cluster, standstillMs))
       continue;
-    const message = `${member.name} has not caught up with the leader since ${since}: give it more CPU or a faster disk, or let the clients write less`;
-    return { reason: "MemberBehind", message };
+    const advice = explain(
+      `${member.name} has not caught up with the leader since ${since}`,
+      advise`To let it catch up, give it more CPU or a faster disk, or let the clients write less`,
+    );
+    return { reason: "MemberBehind", ...advice };
   }
   return undefined;
 }

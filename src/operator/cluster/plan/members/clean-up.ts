@@ -5,6 +5,7 @@
  * the cluster and keep its data. `member.peer` is the member's entry in the live member list.
  */
 
+import { explainStop } from "../../../types/index.ts";
 import { causeSick, causeStorage, podName, seedJobName } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import {
@@ -66,7 +67,10 @@ function cleanMember(facts: Facts, member: ObservedMember): Plan | undefined {
   if (renamed !== undefined) {
     return stopPlan(
       "PeerURLChanged",
-      `set the peer URL of member ${renamed.id} (${member.name}) back: it is ${renamed.peerUrl}, which no object of this cluster serves`,
+      explainStop(
+        `member ${member.name} has the peer URL ${renamed.peerUrl}, which no object of this cluster serves`,
+        `set the peer URL of member ${renamed.id} (${member.name}) back`,
+      ),
     );
   }
   if (member.statefulSet !== undefined) {

@@ -6,6 +6,8 @@
 import {
   advise,
   editRemedy,
+  explain,
+  explainStop,
   type HibernationStatus,
   isHandedOver,
   isHibernated,
@@ -105,7 +107,10 @@ export function hibernationWait(facts: Facts): Plan | undefined {
     return waitPlan(reason, "waiting until the member list has settled", 1_000);
   const loss = isRequested(facts) ? dataAtRisk(facts) : undefined;
   if (loss === undefined) return awaitedBackup(facts);
-  const message = `have ${loss.member.name} replaced first (spec.repair.automatic). The members keep running, because it would lose its data: ${loss.what}`;
+  const message = explainStop(
+    `the members keep running, because ${loss.member.name} would lose its data: ${loss.what}`,
+    `have ${loss.member.name} replaced first (spec.repair.automatic)`,
+  );
   return stopPlan("HibernationBlocked", message, 5_000);
 }
 
@@ -126,7 +131,11 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
   const { name } = facts.cluster.metadata;
   const blocked = (advice: string, what: string): Problem<"HibernationBlocked"> => ({
     reason: "HibernationBlocked",
-    message: `${advice}, or remove spec.hibernation.backup. The members keep running, because ${what}`,
+    message: explainStop(
+      `the members keep running, because ${what}`,
+      advice,
+      "remove spec.hibernation.backup",
+    ),
   });
   if (clusterOfSchedule !== name) {
     const what =
@@ -135,7 +144,8 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
     return blocked(advice, `EtcdBackupSchedule ${schedule} ${what}`);
   }
   const retryAdvice = `delete EtcdBackup ${backup} to try again`;
-  if (status?.possiblyStale === true) return blocked(retryAdvice, "it was taken without a quorum");
+  if (status?.possiblyStale === true)
+    return blocked(retryAdvice, "the backup was taken without a quorum");
   if (status?.phase !== "Failed" && status?.phase !== "Unknown") return undefined;
   return blocked(retryAdvice, `the backup did not succeed: ${status.message}`);
 }
@@ -179,11 +189,15 @@ function missingVolumes(facts: Facts): Problem | undefined {
   if (gone.length === 0) return undefined;
   const wake = editRemedy({ "spec.hibernation.enabled": false });
   const advice = areEnough
-    ? advise`${wake}, so that the operator replaces it from the other members`
-    : advise`keep the backups, ${wake}, and then recover or restore. The other volumes cannot form a quorum`;
+    ? advise`To have it replaced from the other members, ${wake}`
+    : advise`Keep the backups, ${wake}, and then recover or restore`;
   return {
     reason: "VolumeMissing",
-    ...advise`the volume of ${gone.join(", ")} is gone: ${advice}`,
+    ...explain(
+      `the volume of ${gone.join(", ")} is gone`,
+      !areEnough && "The other volumes cannot form a quorum",
+      advice,
+    ),
   };
 }
 

@@ -7,7 +7,7 @@
  * list, and `member.probe` its answer to Status.
  */
 
-import { measuredProgress, type WorkProgress } from "../../../types/index.ts";
+import { explainStop, measuredProgress, type WorkProgress } from "../../../types/index.ts";
 import { buildVolume, causeSick, peerUrl, quorum } from "../../objects/index.ts";
 import type { ObservedMember, Probe } from "../../observe/types.ts";
 import {
@@ -71,7 +71,10 @@ export function advanceLearner(facts: Facts): Plan | undefined {
   if (unmanaged !== undefined) {
     return stopPlan(
       "UnknownLearner",
-      `remove member ${unmanaged.id} (${unmanaged.peerUrl}) or promote it: this operator did not add it, and there can be only one learner`,
+      explainStop(
+        `this operator did not add learner ${unmanaged.id}, and there can be only one learner`,
+        `remove member ${unmanaged.id} (${unmanaged.peerUrl}) or promote it`,
+      ),
     );
   }
   const member = facts.learners[0];

@@ -6,7 +6,7 @@
  * it, and the new member gets a volume as specified.
  */
 
-import type { Problem } from "../../../types/index.ts";
+import { explainStop, type Problem } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -145,7 +145,10 @@ export const isOutdated = (facts: Facts, volume: ObservedVolume): boolean =>
 export function sizeProblem(facts: Facts): Problem<"SizeRefused"> | undefined {
   const kept = sizeToKeep(facts);
   if (kept === undefined) return undefined;
-  const message = `raise ${sizeField(facts.cluster)}, or set it back to ${kept}: the data does not fit volumes of ${storageSize(facts.cluster)}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`;
+  const message = explainStop(
+    `the data does not fit volumes of ${storageSize(facts.cluster)}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`,
+    `raise ${sizeField(facts.cluster)}, or set it back to ${kept}`,
+  );
   return { reason: "SizeRefused", message };
 }
 

@@ -7,12 +7,20 @@
  */
 
 import { timeText } from "../../../runtime/index.ts";
-import { advise, editRemedy, type Problem, repairRemedy } from "../../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  editRemedy,
+  explain,
+  type MessageLine,
+  type Problem,
+  repairRemedy,
+} from "../../../types/index.ts";
 import { causeSick, causeStorage, quorum } from "../../objects/index.ts";
 import { areOthersHealthy, type Facts, hasQuorum, isHealthy } from "../facts/facts.ts";
 import { graceMs, keptVolumesMax, type Loss, lossOf } from "../facts/loss.ts";
 import type { Diagnosis } from "../types.ts";
-import { failedTemplate, failedTemplateAdvice, surplus } from "../update/rollout.ts";
+import { correctTemplate, failedTemplate, surplus } from "../update/rollout.ts";
 import { removalWaitsFor } from "./leave.ts";
 
 /** The next lost voter that the operator may replace. */
@@ -31,48 +39,56 @@ function lostVoters(facts: Facts): Loss[] {
     .sort((a, b) => priority(a) - priority(b));
 }
 
+/** Why a lost member stays, as the lines that follow the loss in a message. */
+interface ReplacementDelay {
+  readonly reason: Problem["reason"];
+  readonly lines: readonly MessageLine[];
+}
+
 /** Why the member is not nominated, or undefined if it is. */
-function refusal(facts: Facts, { member }: Loss): Problem | undefined {
+function refusal(facts: Facts, { member }: Loss): ReplacementDelay | undefined {
   if (facts.cluster.spec.repair?.automatic === false) {
-    const caution = isHealthy(member) ? "it still serves, so do not delete its pod; " : "";
+    const caution = isHealthy(member) && "It still serves, so do not delete its pod";
     const isSafe =
       facts.voterCount > 1 &&
       (isHealthy(member) ? areOthersHealthy(facts, member) : !removalWaitsFor(facts, member));
-    const byHand = isSafe
-      ? `, or remove it by hand (etcdctl member remove ${member.peer?.id})`
-      : "";
+    const byHand =
+      isSafe && advise`Or remove it by hand (etcdctl member remove ${member.peer?.id})`;
     const automatic = editRemedy({ "spec.repair.automatic": true });
     return {
       reason: "MemberLost",
-      ...advise`${caution}${automatic}${byHand}: then a new member takes its place`,
+      lines: [caution, advise`To let a new member take its place, ${automatic}`, byHand],
     };
   }
   if (
     (facts.observed.keptLostVolumes ?? 0) >= keptVolumesMax &&
     facts.status.removing !== member.name
   ) {
-    const message = `not replaced: ${facts.observed.keptLostVolumes} volumes of lost members are kept already, so look for what destroys them; then delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${facts.cluster.metadata.name},quoin.dev/lost)`;
-    return { reason: "TooManyLostVolumes", message };
+    const lines = [
+      `It is not replaced: ${facts.observed.keptLostVolumes} volumes of lost members are kept already`,
+      advise`Look for what destroys them, then delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${facts.cluster.metadata.name},quoin.dev/lost)`,
+    ];
+    return { reason: "TooManyLostVolumes", lines };
   }
   return undefined;
 }
 
 /** Why the member is not removed yet, or undefined if it is. */
-function delay(facts: Facts, { member, cause }: Loss): Problem | undefined {
+function delay(facts: Facts, { member, cause }: Loss): ReplacementDelay | undefined {
   const wait = removalWaitsFor(facts, member, cause);
   if (wait === undefined) return undefined;
   if (wait === "replacement") {
-    const message =
-      "it still serves: a new member gets its data before it leaves; do not delete its pod";
-    return { reason: "MemberLost", message };
+    const line =
+      "It still serves, so do not delete its pod. A new member gets its data before it leaves";
+    return { reason: "MemberLost", lines: [line] };
   }
   const silent = facts.voters.filter((it) => it !== member && !isHealthy(it)).map((it) => it.name);
   const who = [...silent, ...facts.unmanaged.map((it) => `member ${it.id}`)].join(", ");
   const bringBack = repairRemedy("RunPod", `bring ${who} back first`);
-  const advice = isHealthy(member)
-    ? advise`it still serves and stays until all other members are healthy: ${bringBack}, and do not delete its pod`
-    : advise`not replaced yet: without it ${facts.healthyVoters} healthy of ${facts.voterCount - 1} members would be left, and ${quorum(facts.voterCount - 1)} must agree on every write; ${bringBack}`;
-  return { reason: "QuorumAtRisk", ...advice };
+  const why = isHealthy(member)
+    ? "It still serves and stays until all other members are healthy, so do not delete its pod"
+    : `It is not replaced yet: without it ${facts.healthyVoters} healthy of ${facts.voterCount - 1} members would be left, and ${quorum(facts.voterCount - 1)} must agree on every write`;
+  return { reason: "QuorumAtRisk", lines: [why, advise`To have it replaced, ${bringBack}`] };
 }
 
 /** Reports lost members and unreachable nodes in condition Degraded. */
@@ -82,11 +98,13 @@ export function lossProblem(facts: Facts): Diagnosis | undefined {
   if (first !== undefined) {
     const members = losses.map((it) => it.member);
     const why = refusal(facts, first) ?? delay(facts, first);
-    if (why === undefined)
-      return { reason: "MemberLost", message: lossText(facts, first), members };
+    if (why === undefined) return { reason: "MemberLost", ...lossText(facts, first), members };
     const others = losses.slice(1).map((it) => it.member.name);
     const also = others.length === 0 ? "" : ` (lost too: ${others.join(", ")})`;
-    const advice = advise`member ${first.member.name} is lost: ${first.what}${also}; ${why}`;
+    const advice = explain(
+      `member ${first.member.name} is lost: ${first.what}${also}`,
+      ...why.lines,
+    );
     return { reason: why.reason, ...advice, members };
   }
   return (
@@ -98,9 +116,13 @@ export function lossProblem(facts: Facts): Diagnosis | undefined {
 }
 
 /** Says what happened, which data is safe, and what happens next. */
-function lossText(facts: Facts, { member, what }: Loss): string {
+function lossText(facts: Facts, { member, what }: Loss): Advice {
   const rest = facts.healthyVoters - Number(isHealthy(member));
-  return `member ${member.name} is lost: ${what}; the ${rest} healthy members have every acknowledged write; it is removed, its volume is kept if there is one, and a new member takes its place`;
+  return explain(
+    `member ${member.name} is lost: ${what}`,
+    `The ${rest} healthy members have every acknowledged write`,
+    "It is removed, its volume is kept if there is one, and a new member takes its place",
+  );
 }
 
 function unreachableNode(facts: Facts): Diagnosis | undefined {
@@ -110,8 +132,11 @@ function unreachableNode(facts: Facts): Diagnosis | undefined {
   const [member] = members;
   const unreachable = member?.pod?.unreachable;
   if (member === undefined || unreachable === undefined) return undefined;
-  const message = `the node of ${member.name} has not answered since ${unreachable.since}: ${outlook(facts, unreachable.since)}`;
-  return { reason: "NodeUnreachable", message, members };
+  const advice = explain(
+    `the node of ${member.name} has not answered since ${unreachable.since}`,
+    outlook(facts, unreachable.since),
+  );
+  return { reason: "NodeUnreachable", ...advice, members };
 }
 
 function goneNode(facts: Facts): Diagnosis | undefined {
@@ -119,8 +144,11 @@ function goneNode(facts: Facts): Diagnosis | undefined {
   const [member] = members;
   if (member?.goneNode === undefined) return undefined;
   const { host, since } = member.goneNode;
-  const message = `node ${host}, which has the volume of ${member.name}, has been gone since ${since}: ${outlook(facts, since)}`;
-  return { reason: "NodeUnreachable", message, members };
+  const advice = explain(
+    `node ${host}, which has the volume of ${member.name}, has been gone since ${since}`,
+    outlook(facts, since),
+  );
+  return { reason: "NodeUnreachable", ...advice, members };
 }
 
 /** What happens if a node that has been missed since this time stays away. */
@@ -128,8 +156,8 @@ function outlook(facts: Facts, since: string): string {
   const due = timeText(Date.parse(since) + graceMs(facts.cluster));
   const next =
     facts.cluster.spec.repair?.automatic === false
-      ? "the operator keeps waiting, because spec.repair.automatic is false"
-      : `if it does not return by ${due} (spec.repair.gracePeriod) the member is replaced`;
+      ? "The operator keeps waiting, because spec.repair.automatic is false"
+      : `If it does not return by ${due} (spec.repair.gracePeriod) the member is replaced`;
   return `${next}; ${facts.healthyVoters} of ${facts.voterCount} members serve`;
 }
 
@@ -141,18 +169,31 @@ function unschedulableVoter(facts: Facts): Problem | undefined {
   const member = facts.voters.find((it) => it.pod?.unschedulable);
   if (member?.volume === undefined || surplus(facts).includes(member)) return undefined;
   const replace = `delete its volume (kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}) to have the member replaced`;
+  const pending = (...choices: MessageLine[]): Problem => ({
+    reason: "MemberPending",
+    ...explain(
+      `${member.name} waits for a node, and ${facts.healthyVoters} of ${facts.voterCount} members serve`,
+      `Cause: ${member.pod?.stuck}`,
+      ...choices,
+    ),
+  });
   if (failedTemplate(facts)?.member === member.name) {
     // A replacement would get the same template and find no node either, unless the obstacle is
     // the zone of this member's volume.
     const free = repairRemedy("RunPod", "free resources on its node to fit spec.resources");
     const mayMove = hasQuorum(facts) && member.pod?.stuck?.includes("topology spread");
-    const move = mayMove ? `. If its volume is in a zone that the spread forbids, ${replace}` : "";
-    const advice = advise`${failedTemplateAdvice(facts)}, or ${free}${move}; ${facts.healthyVoters} of ${facts.voterCount} members serve`;
-    return { reason: "MemberPending", ...advice };
+    return pending(
+      "It did not start with the changed spec",
+      correctTemplate,
+      advise`To keep the change, ${free}`,
+      mayMove && advise`If its volume is in a zone that the spread forbids, ${replace}`,
+    );
   }
   const freeCapacity = repairRemedy("RunPod", "uncordon its node or make room on it");
-  const advice = advise`${member.name} waits for a node (${member.pod?.stuck}). To bring it back with its data, ${freeCapacity}. If the node is gone for good, ${replace}. ${facts.healthyVoters} of ${facts.voterCount} members serve`;
-  return { reason: "MemberPending", ...advice };
+  return pending(
+    advise`To bring it back with its data, ${freeCapacity}`,
+    advise`If the node is gone for good, ${replace}`,
+  );
 }
 
 /** Reports a replacement between the removal and the new member's promotion. */
@@ -163,7 +204,10 @@ function replacingProblem(facts: Facts): Problem | undefined {
   if (facts.voterCount >= facts.targetVoters || replacing.cause === causeStorage) return undefined;
   const isSick = replacing.cause === causeSick;
   const stuck = facts.learners.find((it) => it.pod?.stuck !== undefined);
-  const but = stuck ? `, but ${stuck.name} does not start (${stuck.pod?.stuck})` : "";
-  const message = `member ${replacing.member} was ${isSick ? "sick" : "lost"}: ${replacing.message}; the ${facts.healthyVoters} healthy members have every acknowledged write; it was removed, and a new member is joining${but}`;
-  return { reason: isSick ? "MemberSick" : "MemberLost", message };
+  const advice = explain(
+    `member ${replacing.member} was ${isSick ? "sick" : "lost"}: ${replacing.message}`,
+    `The ${facts.healthyVoters} healthy members have every acknowledged write`,
+    `It was removed, and a new member is joining${stuck ? `, but ${stuck.name} does not start (${stuck.pod?.stuck})` : ""}`,
+  );
+  return { reason: isSick ? "MemberSick" : "MemberLost", ...advice };
 }

@@ -7,7 +7,12 @@
  */
 
 import { timeText } from "../../../runtime/index.ts";
-import { droppedAdvice, type MemberStatus, sharesMembersWithEtcd } from "../../../types/index.ts";
+import {
+  droppedAdvice,
+  explain,
+  type MemberStatus,
+  sharesMembersWithEtcd,
+} from "../../../types/index.ts";
 import { causeSick, labelDetached, labelLost } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { areOthersHealthy, type Facts, isHealthy, msSince } from "../facts/facts.ts";
@@ -112,8 +117,13 @@ export function sickProblem(facts: Facts): Diagnosis | undefined {
   const also = others.length === 0 ? "" : ` (sick too: ${others.map((it) => it.name).join(", ")})`;
   const why = obstacle(facts, member);
   const next = staysSick(facts, member)
-    ? "a new member takes its place, and its volume is kept"
-    : "it is replaced if that lasts for spec.repair.gracePeriod";
-  const message = `member ${member.name} is sick: ${symptomOf(facts, member)}${also}; ${facts.healthyVoters} of ${facts.voterCount} members serve; ${why === undefined ? next : `it is not replaced: ${why}`}`;
+    ? "A new member takes its place, and its volume is kept."
+    : "It is replaced if that lasts for spec.repair.gracePeriod.";
+  const { message: summary } = explain(
+    `member ${member.name} is sick: ${symptomOf(facts, member)}${also}`,
+    `${facts.healthyVoters} of ${facts.voterCount} members serve`,
+  );
+  // `why` may have choices of its own.
+  const message = `${summary}\n${why === undefined ? next : `It is not replaced: ${why}`}`;
   return { reason: "MemberSick", message, members: [member, ...others] };
 }

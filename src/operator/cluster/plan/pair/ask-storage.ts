@@ -14,12 +14,15 @@ import {
   type EtcdBackupSchedule,
   editRemedy,
   epochScope,
+  explain,
   failureOf,
   hasOwnData,
   hasReason,
   isHandedOver,
   type Job,
   lookUpReport,
+  type MessageLine,
+  manualRemedy,
   otherSideOf,
   type PairStatus,
   type Problem,
@@ -35,6 +38,7 @@ import {
   awaitLookUp,
   bootstrapTransition,
   emptyStartIn,
+  fixLookUp,
   latchSource,
   removeLookUp,
 } from "../seed/source.ts";
@@ -61,17 +65,16 @@ function askStorage(
   const command = ["newest", ...names, ...choiceFlags(facts, pair)];
   const search = { ...pairReader(cluster, schedule), command };
   const job = buildLookUpJob(cluster, cluster, search, facts.context.defaultImage);
-  const result = lookUp(search, job, facts.observed.lookUpJob);
-  if (result.kind !== "failed") return { job, result };
-  return { job, result: { ...result, message: imageAdvice(facts) ?? result.message } };
+  return { job, result: lookUp(search, job, facts.observed.lookUpJob) };
 }
 
-function imageAdvice(facts: Facts): string | undefined {
+function imageAdvice(facts: Facts): Advice | undefined {
   const failure = failureOf(facts.observed.lookUpJob);
   const needed = failure && neededRelease(failure, "pair");
-  return (
-    needed &&
-    `set spec.version or spec.image to ${needed}: the cluster's image is too old for spec.pair`
+  if (needed === undefined) return undefined;
+  return explain(
+    "the cluster's image is too old for spec.pair",
+    advise`To go on, set spec.version or spec.image to ${needed}`,
   );
 }
 
@@ -101,8 +104,13 @@ function withoutPair(facts: Facts): Plan | undefined {
   const substitute = facts.status.pair?.start === "Restore" ? restore : restore?.standby;
   if (facts.status.pair === undefined || substitute !== undefined) return undefined;
   const fields = facts.status.pair.start === "Restore" ? "a source" : "a source and standby: {}";
-  const message = `put spec.pair back: the spec has lost it, and this side gets its data from the pair's storage. To leave the pair, give spec.bootstrap.restore ${fields}. To give this side up, delete the EtcdCluster`;
-  return updateStandbyPod(facts) ?? stopPlan("InvalidSpec", message);
+  const advice = explain(
+    "the spec has lost spec.pair, and this side gets its data from the pair's storage",
+    advise`To stay in the pair, put spec.pair back`,
+    advise`To leave the pair, give spec.bootstrap.restore ${fields}`,
+    advise`To give this side up, ${manualRemedy("delete the EtcdCluster", "the data that it has loaded")}`,
+  );
+  return updateStandbyPod(facts) ?? stopPlan("InvalidSpec", advice);
 }
 
 /** Latches how a side without members begins. No seed is filled before that. */
@@ -132,8 +140,15 @@ export function pairStart(facts: Facts): Plan | undefined {
       start: "Standby",
     });
   }
-  if (result.kind !== "empty")
-    return awaitLookUp(facts, job, { ...result, ...withAdvice(facts, result) });
+  if (result.kind !== "empty") {
+    const tooOld = result.kind === "failed" ? imageAdvice(facts) : undefined;
+    return awaitLookUp(
+      facts,
+      job,
+      result,
+      tooOld ?? explain(result.message, ...choices(facts, result)),
+    );
+  }
   const emptyStart = emptyStartIn(facts, schedule.spec.destination);
   const step = { kind: "latch", set: { transition: undefined, emptyStart } } as const;
   const why = "the storage has nothing of either side, so this side begins";
@@ -150,23 +165,31 @@ function orderAdvice({ cluster }: Facts): Advice | undefined {
   const { sides: [first = "", second = ""] = [], primary } = cluster.spec.pair ?? {};
   if (primary !== second) return undefined;
   const swap = editRemedy({ "spec.pair.sides": [second, first] });
-  return advise`. If the pair is new, ${swap} on both sides`;
+  return advise`If the pair is new, ${swap} on both sides`;
 }
 
-function withAdvice(facts: Facts, { kind, message }: NoBackup): Advice {
+function choices(facts: Facts, { kind }: NoBackup): MessageLine[] {
   const failure = failureOf(facts.observed.lookUpJob);
   const other = otherSideOf(facts.cluster);
   const force = facts.intent.advice.toForce;
-  if (kind === "running")
-    return advise`${message}. If ${other} serves, it waits for that side's base`;
+  if (kind === "running") return [`If ${other} serves, it waits for that side's base`];
+  if (kind === "retrying") return [fixLookUp];
   if (hasReason(failure, "OtherSideSilent"))
-    return advise`${message}${orderAdvice(facts)}. Check ${other}, and that both schedules have one bucket and prefix. If that side is lost, ${force}`;
+    return [
+      orderAdvice(facts),
+      advise`Check ${other}, and that both schedules have one bucket and prefix`,
+      advise`If that side is lost, ${force}`,
+    ];
   if (hasReason(failure, "AmbiguousSource", "TargetUnavailable", "NoVerifiedBackup"))
-    return advise`${message}. To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`;
-  if (hasReason(failure, "ArtifactMissing"))
-    return advise`${message}. To accept that loss, ${force}`;
-  if (!hasReason(failure, "SidesDiverged")) return { message };
-  return advise`${message}. If the clients use ${other}, ${facts.intent.advice.toFollow}. Otherwise stop that side, and ${force}`;
+    return [
+      advise`To choose the data yourself, replace spec.pair with spec.bootstrap.restore until the cluster runs`,
+    ];
+  if (hasReason(failure, "ArtifactMissing")) return [advise`To accept that loss, ${force}`];
+  if (!hasReason(failure, "SidesDiverged")) return [];
+  return [
+    advise`If the clients use ${other}, ${facts.intent.advice.toFollow}`,
+    advise`If they do not, stop that side, and ${force}`,
+  ];
 }
 
 /** The lookup of a side that has handed over, until it becomes the standby. */
@@ -205,14 +228,21 @@ export function pairProblem(facts: Facts): Problem | undefined {
   if (result === undefined || result.kind === "running" || result.kind === "follow")
     return undefined;
   const other = otherSideOf(facts.cluster);
+  const tooOld = imageAdvice(facts);
+  if (tooOld !== undefined) return { reason: "HandoverBlocked", ...tooOld };
   // A recovery of the closed members makes a cluster that no handover has ended.
   if (result.kind === "failed" && hasReason(failureOf(facts.observed.lookUpJob), "SidesDiverged"))
     return {
       reason: "HandoverBlocked",
-      ...advise`${result.message}. If ${other} serves, ${facts.intent.advice.toFollow}`,
+      ...explain(result.message, advise`If ${other} serves, ${facts.intent.advice.toFollow}`),
     };
   const why = result.kind === "found" ? "The newest data is this side's" : result.message;
   const check = repairRemedy("FixJob", `check ${other} and its schedule`);
-  const advice = advise`${check}: it has taken over, but nothing shows that it serves. ${why}. If it is lost, ${consentRemedy("reopen", facts.cluster)}`;
-  return blocked(imageAdvice(facts)) ?? { reason: "NobodyServes", ...advice };
+  const advice = explain(
+    `${other} has taken over, but nothing shows that it serves`,
+    why,
+    advise`To find the cause, ${check}`,
+    advise`If it is lost, ${consentRemedy("reopen", facts.cluster)}`,
+  );
+  return { reason: "NobodyServes", ...advice };
 }

@@ -17,8 +17,10 @@
  */
 
 import {
+  advise,
   consentsTo,
   type EtcdClusterStatus,
+  explain,
   hasOwnData,
   isClosed,
   isPrimary,
@@ -80,8 +82,12 @@ export function unmatchedConsent(facts: Facts): Problem | undefined {
   const settled = facts.status.settledConsents;
   if (consent === undefined || settled === undefined || settled.includes(consent)) return undefined;
   if (matches(facts) || !asksThisSide(facts, consent)) return undefined;
-  const message = `correct or remove spec.pair.consent: ${consent} has never matched this side, so it has no effect here. Copy the value from this side's status, or let kubectl quoin set it`;
-  return { reason: "ConsentUnmatched", message };
+  const advice = explain(
+    `spec.pair.consent ${consent} has never matched this side, so it has no effect here`,
+    advise`To take no such step, remove spec.pair.consent`,
+    advise`To correct it, copy the value from this side's status, or let kubectl quoin set it`,
+  );
+  return { reason: "ConsentUnmatched", ...advice };
 }
 
 /**

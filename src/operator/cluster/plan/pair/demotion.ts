@@ -10,9 +10,13 @@
 
 import {
   type AbandonedWrites,
+  type Advice,
   advise,
   type Demotion,
   type EtcdBackupSchedule,
+  explain,
+  explainStop,
+  firstLine,
   hasOwnData,
   hasReason,
   hasReopenedSince,
@@ -73,30 +77,42 @@ export function superseded(facts: Facts): Problem<"SuccessorFound"> | undefined 
     return undefined;
   const follow = facts.intent.advice.toFollow;
   if (hasReopenedSince(facts.cluster, successor)) {
-    const advice = advise`keep the clients here, and delete the successor ${successor.cluster}: this cluster was reopened, and that one lacks its writes after revision ${successor.revision}. If clients have written there too, back it up first. Only if they all use that one, ${follow}`;
+    const advice = explain(
+      `this cluster was reopened, and its successor ${successor.cluster} lacks its writes after revision ${successor.revision}`,
+      advise`To go on here, keep the clients here, and delete the successor ${successor.cluster}. If clients have written there too, back it up first`,
+      advise`Only if they all use that one, ${follow}`,
+    );
     return { reason: "SuccessorFound", ...advice };
   }
   const how =
     successor.revision > 0
-      ? `was promoted from it, and has its writes up to revision ${successor.revision}`
-      : "has taken its place, and is not known to have any of its writes";
-  const steps = facts.status.demotion
-    ? "move the clients"
-    : advise`move the clients, then ${follow}${facts.intent.kind === "Pair" ? "" : ", or delete this cluster"}`;
-  const advice = advise`${steps}: ${successor.cluster} ${how}`;
+      ? `was promoted from this cluster, and has its writes up to revision ${successor.revision}`
+      : "has taken this cluster's place, and is not known to have any of its writes";
+  const choices = facts.status.demotion
+    ? [advise`To use it, move the clients`]
+    : [
+        // In a pair, TurnLost has the choices for keeping this side.
+        facts.intent.kind !== "Pair" &&
+          advise`If that was a drill, keep the clients here, and delete ${successor.cluster}. If clients have written there, back it up first`,
+        advise`If it is to serve, move the clients, then ${follow}${facts.intent.kind === "Pair" ? "" : ", or delete this cluster"}`,
+      ];
+  const advice = explain(`${successor.cluster} ${how}`, ...choices);
   return { reason: "SuccessorFound", ...advice };
 }
 
 /** Why standby.replaces is not carried out. The cluster is managed as usual meanwhile. */
-export function demotionRefusal(facts: Facts): string | undefined {
+export function demotionRefusal(facts: Facts): Advice | undefined {
   const { demotion: begun, transition, hibernation } = facts.status;
   if (!isAsked(facts) || begun !== undefined) return undefined;
-  const refused = (advice: string, why: string): string =>
-    `${advice}: ${facts.intent.advice.demoteField} has no effect, because ${why}`;
+  const refused = (advice: string, why: string): Advice =>
+    explain(
+      `${facts.intent.advice.demoteField} has no effect, because ${why}`,
+      advise`To go on, ${advice}`,
+    );
   if (facts.intent.promote !== undefined)
     return refused("remove standby.promote", "the new standby would be promoted at once");
   const { source } = facts.intent;
-  if (source?.kind === "missing") return refused("correct the source", source.message);
+  if (source?.kind === "missing") return refused("correct the source", firstLine(source.message));
   // If the other side of a pair has claimed the right to serve, this side's restore or recovery
   // would never end. So the demotion does not wait for it.
   if (transition !== undefined && isBeforeSwitch(facts, transition) && !competingEpoch(facts))
@@ -217,20 +233,24 @@ function backUp(facts: Facts, demotion: Demotion): Plan {
   const hasFailed = phase === "Failed" || phase === "Unknown";
   const cannotRetry = facts.observed.live === undefined || hasReason(backup?.status, "HandedOver");
   if (hasFailed && cannotRetry) return enter(facts, { ...unsaved, phase: "Stopping" }, stopping);
-  const blocked = (advice: string): Plan =>
+  const blocked = (cause: string, step: string): Plan =>
     stopPlan(
       "HandoverBlocked",
-      `${advice}. The members stop once their last writes are stored`,
+      explainStop(`${cause}. The members stop once their last writes are stored`, step),
       5_000,
     );
   if (hasFailed)
-    return blocked(`fix the cause, then delete EtcdBackup ${name} to try again: ${message}`);
+    return blocked(
+      `backup ${name} has failed: ${message?.replace(/\.$/, "")}`,
+      `fix the cause, then delete EtcdBackup ${name} to try again`,
+    );
   if (backup !== undefined)
     return withProgress(waitPlan(reason, `waiting for backup ${name}`, 1_000), progress);
   const schedule = schedules.find(({ metadata }) => metadata.name === demotion.schedule);
   if (schedule === undefined || lacksEncryption(schedule))
     return blocked(
-      `apply EtcdBackupSchedule ${demotion.schedule} again: it is gone, or has lost a setting`,
+      `EtcdBackupSchedule ${demotion.schedule} is gone, or has lost a setting`,
+      `apply EtcdBackupSchedule ${demotion.schedule} again`,
     );
   const object = buildLastBackup(facts.cluster, name, optionsOf(schedule));
   return stepPlan({ kind: "create", object }, reason, `taking backup ${name}`);

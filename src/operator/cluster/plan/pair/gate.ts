@@ -21,6 +21,7 @@ import {
   claimedEpoch,
   claimReport,
   consentRemedy,
+  explain,
   failureOf,
   filledSeed,
   repairRemedy,
@@ -170,7 +171,8 @@ export function finishRaise(facts: Facts): Plan | undefined {
 /** Why the claim gets no answer. */
 function obstacle(facts: Facts, members: NewMembers): Advice | undefined {
   const { schedule } = members.pair;
-  if (typeof schedule === "string") return advise`${repairRemedy("FixJob", schedule)}`;
+  if (typeof schedule === "string")
+    return advise`${repairRemedy("FixJob", "correct the pair's schedule")}`;
   return claimObstacle(jobOfClaim(facts, members));
 }
 
@@ -183,7 +185,11 @@ function awaitClaim(facts: Facts, members: NewMembers): Plan {
   const cause = obstacle(facts, members);
   if (cause === undefined) return work;
   const consent = consentRemedy("force", facts.cluster, `force-${members.id}`);
-  const advice = advise`${cause}. The new members serve once they have claimed the pair's epoch. To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`;
+  const advice = explain(
+    "the new members cannot serve, because they have not claimed the pair's epoch",
+    advise`To claim it, ${cause}`,
+    advise`To go on without that, make sure that ${members.pair.otherSide} does not serve, and ${consent}`,
+  );
   return { ...work, problem: { reason: "TurnNotClaimed", ...advice } };
 }
 

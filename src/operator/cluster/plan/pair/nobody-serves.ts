@@ -10,6 +10,7 @@ import {
   type Advice,
   advise,
   commandRemedy,
+  explain,
   filledSeed,
   type Problem,
   repairRemedy,
@@ -34,7 +35,11 @@ function onSource(facts: Facts): Advice | undefined {
     return undefined;
   if (handover.phase !== "Closed" && handover.phase !== "Reopening") return undefined;
   if (msSince(facts, handover.since) < pauseMsMax) return undefined;
-  return advise`look at the status of ${handover.standby}: this cluster is still closed for handover ${handover.id}, and that one is not known to serve${unreachableStorageAdvice(facts)}`;
+  return explain(
+    `this cluster is still closed for handover ${handover.id}, and ${handover.standby} is not known to serve`,
+    advise`To find the cause, look at the status of ${handover.standby}`,
+    unreachableStorageAdvice(facts),
+  );
 }
 
 /**
@@ -49,7 +54,11 @@ function onSuccessor(facts: Facts): Advice | undefined {
   const id = filledSeed(job)?.handover?.id;
   const limitMs = pod?.running ? scaledByQuota(facts.cluster, pauseMsMax) : pauseMsMax;
   if (id === undefined || msInPhase(facts, transition) < limitMs) return undefined;
-  return advise`${repairRemedy("RunPod", `get ${transition.seed} to serve`)}, or ${facts.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source: that has closed for handover ${id}, which this cluster has taken`;
+  return explain(
+    `the source has closed for handover ${id}, but this cluster does not serve yet`,
+    advise`To finish the takeover, ${repairRemedy("RunPod", `get ${transition.seed} to serve`)}`,
+    advise`To go back, ${facts.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source`,
+  );
 }
 
 /**
@@ -71,7 +80,10 @@ function afterLostTakeover(facts: Facts): Advice | undefined {
     ["promote", "--force"],
     "any writes since the source has closed",
   );
-  return advise`this standby had taken over, and has lost that volume. Unless the source was reopened, ${promote}`;
+  return explain(
+    "this standby had taken over, and has lost that volume",
+    advise`Unless the source was reopened, ${promote}`,
+  );
 }
 
 export function nobodyServes(facts: Facts): Problem | undefined {

@@ -12,7 +12,9 @@ import {
   type ClusterHandover,
   consentRemedy,
   editRemedy,
+  explain,
   failureOf,
+  firstLine,
   hasReason,
   isClosed,
   isHandingOver,
@@ -41,7 +43,7 @@ export function handoverStatus(facts: Facts): ClusterHandover | undefined {
   if (handover === undefined || !isHandingOver(facts.cluster)) return handover;
   const { message: _, ...kept } = handover;
   const logged = presentJob(facts) && facts.observed.handover?.logged;
-  const message = jobProblem(facts) ?? logged?.problem;
+  const message = jobProblem(facts)?.message ?? logged?.problem;
   return {
     ...kept,
     ...(logged?.state === "Stored" && { stored: true }),
@@ -50,11 +52,15 @@ export function handoverStatus(facts: Facts): ClusterHandover | undefined {
 }
 
 /** Why the Job does not run. */
-function jobProblem(facts: Facts): string | undefined {
+function jobProblem(facts: Facts): Advice | undefined {
   if (runningHandover(facts) === undefined) return undefined;
   const name = handoverJobName(facts.cluster);
   const { job: found, logged } = facts.observed.handover ?? {};
-  if (found?.controlled === false) return `delete Job ${name}: this cluster does not control it`;
+  if (found?.controlled === false)
+    return explain(
+      `this cluster does not control Job ${name}`,
+      advise`To let the handover run, delete Job ${name}`,
+    );
   const job = presentJob(facts);
   if (job === undefined) {
     if (
@@ -63,27 +69,44 @@ function jobProblem(facts: Facts): string | undefined {
       facts.intent.kind === "Pair"
     )
       return undefined;
-    return "name a schedule of this cluster in spec.handover.scheduleRef: it must have spec.continuous, and its storage must be the standby's source";
+    return explain(
+      "the handover has no schedule to use",
+      advise`Name a schedule of this cluster in spec.handover.scheduleRef. It must have spec.continuous, and its storage must be the standby's source`,
+    );
   }
   const failure = failureOf(job);
   // The report of a failed run stays while the next one works.
   if (logged !== undefined) return undefined;
   if (failure === undefined || hasReason(failure, "Interrupted"))
-    return job.stuck && `Job ${name}: ${job.stuck}`;
+    return job.stuck === undefined ? undefined : explain(`Job ${name}: ${job.stuck}`);
   const needed = neededRelease(failure, isVoiding(facts) ? "voiding" : "handover");
-  if (needed === undefined) return `Job ${name} has failed and runs again: ${failure.message}`;
-  return `set spec.version or spec.image to ${needed}: the cluster's image is too old for a handover`;
+  if (needed === undefined)
+    return explain(`Job ${name} has failed and runs again: ${failure.message}`);
+  return explain(
+    "the cluster's image is too old for a handover",
+    advise`To go on, set spec.version or spec.image to ${needed}`,
+  );
 }
 
-function specProblem(facts: Facts): Advice | string | undefined {
+function specProblem(facts: Facts): Advice | undefined {
   const asked = facts.intent.handover;
   const handover = facts.status.handover;
   if (handover?.phase === "Failed" && asked?.id === handover.id)
-    return `give spec.handover and the standby's takeOver a new ID: ${handover.message}`;
+    return explain(
+      `handover ${handover.id} has failed: ${handover.message}`,
+      advise`To try again, give spec.handover and the standby's takeOver a new ID`,
+    );
   if (newHandover(facts) === undefined || facts.status.demotion !== undefined) return undefined;
   if (isClosed(facts.cluster))
-    return advise`${facts.intent.advice.toReopen}: handover ${handover?.id} has closed the cluster`;
-  return asked?.reopen ? "remove spec.handover.reopen to start this handover" : undefined;
+    return explain(
+      `handover ${handover?.id} has closed the cluster, so no other can begin`,
+      advise`To serve again, ${facts.intent.advice.toReopen}`,
+    );
+  if (!asked?.reopen) return undefined;
+  return explain(
+    "a new handover cannot begin with a reopening",
+    advise`To start this handover, remove spec.handover.reopen`,
+  );
 }
 
 /** A handover needs running members, and the standby cannot see why it does not begin. */
@@ -94,14 +117,22 @@ function hibernationProblem(facts: Facts): Advice | undefined {
   const isPrepared = status.handover?.phase === "Preparing" && !isWithdrawn(facts);
   if (!isPrepared && newHandover(facts) === undefined) return undefined;
   const wake = editRemedy({ "spec.hibernation.enabled": false });
-  return advise`${wake}: a hibernated cluster cannot hand over to ${intent.handover?.standby}`;
+  return explain(
+    `a hibernated cluster cannot hand over to ${intent.handover?.standby}`,
+    advise`To wake it, ${wake}`,
+  );
 }
 
 /** Neither side serves, and the Job has waited for longer than a takeover should need. */
 function outage(facts: Facts): Advice | undefined {
   const logged = presentJob(facts) && facts.observed.handover?.logged;
   if (facts.status.handover?.phase !== "Closed" || logged?.problem === undefined) return undefined;
-  return advise`${repairRemedy("FixJob", "fix the cause")}, or ${facts.intent.advice.toReopen}: no cluster serves. ${logged.problem}`;
+  return explain(
+    "no cluster serves, because the handover does not finish",
+    logged.problem,
+    advise`To finish it, ${repairRemedy("FixJob", "fix the cause")}`,
+    advise`To serve here again, ${facts.intent.advice.toReopen}`,
+  );
 }
 
 /** What keeps spec.handover or standby.replaces from being carried out. */
@@ -112,19 +143,17 @@ export function handoverProblem(facts: Facts): Problem | undefined {
     hibernationProblem(facts) ??
     jobProblem(facts) ??
     outage(facts);
-  return found === undefined ? undefined : { reason: "HandoverBlocked", ...advise`${found}` };
+  return found === undefined ? undefined : { reason: "HandoverBlocked", ...found };
 }
 
-/**
- * Ends the message of a reopening that has to void its handover first, and so needs the storage.
- */
+/** A choice for a reopening that has to void its handover first, and so needs the storage. */
 export const unreachableStorageAdvice = ({
   cluster,
   status: { handover },
-}: Facts): Advice | string =>
+}: Facts): Advice | undefined =>
   handover?.ifVoided
-    ? advise`. If the storage stays out of reach, make sure that ${handover.standby} does not serve, and ${consentRemedy("reopen", cluster)}`
-    : "";
+    ? advise`If the storage stays out of reach, make sure that ${handover.standby} does not serve, and ${consentRemedy("reopen", cluster)}`
+    : undefined;
 
 /** What a cluster that has no other work reports during a handover, and while it is closed. */
 export function handoverWait(facts: Facts): Plan | undefined {
@@ -132,7 +161,8 @@ export function handoverWait(facts: Facts): Plan | undefined {
   if (handover === undefined || !isHandingOver(facts.cluster)) return undefined;
   const job = handoverJobName(facts.cluster);
   const detail =
-    handover.message === undefined ? "" : advise` (${repairRemedy("FixJob", handover.message)})`;
+    handover.message !== undefined &&
+    advise`${repairRemedy("FixJob", `Fix what holds up Job ${job}: ${firstLine(handover.message)}`)}`;
   if (isWithdrawn(facts))
     return waitPlan(
       "HandingOver",
@@ -141,14 +171,14 @@ export function handoverWait(facts: Facts): Plan | undefined {
   if (handover.phase === "Reopening")
     return {
       ...waitPlan("Reopening", "", 1_000),
-      ...advise`waiting for Job ${job}${detail}${unreachableStorageAdvice(facts)}`,
+      ...explain(`waiting for Job ${job}`, detail, unreachableStorageAdvice(facts)),
     };
   if (handover.phase === "Preparing") {
     const what =
       presentJob(facts) || mayClose(facts)
         ? `${handover.standby} ${facts.intent.kind === "Pair" ? "names itself as the primary and " : ""}can take over`
         : "the members are settled and awake";
-    const advice = advise`handover ${handover.id} closes the cluster once ${what}${detail}`;
+    const advice = explain(`handover ${handover.id} closes the cluster once ${what}`, detail);
     return { ...waitPlan("HandingOver", ""), ...advice, isScheduled: true };
   }
   const closed = `the cluster is closed at revision ${handover.revision}`;
@@ -156,8 +186,8 @@ export function handoverWait(facts: Facts): Plan | undefined {
     const next =
       facts.intent.kind === "Pair"
         ? `It becomes the standby once ${facts.intent.keepsClosed ? "you remove spec.pair.keepClosed" : "that cluster has stored a base"}`
-        : `To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${facts.status.clusterID}"`;
-    const message = `${closed}, and ${handover.standby} has taken over. ${next}`;
+        : advise`To make it a standby of that cluster, give spec.bootstrap.restore a source, and standby.replaces: "${facts.status.clusterID}"`;
+    const { message } = explain(`${closed}, and ${handover.standby} has taken over`, next);
     return { reason: "Closed", message, busy: false, requeueMs: 15_000 };
   }
   const until = presentJob(facts) ? ` until ${handover.standby} takes over` : "";
@@ -165,7 +195,7 @@ export function handoverWait(facts: Facts): Plan | undefined {
   const next = epochHolder
     ? `${epochHolder} has the pair's latest epoch`
     : advise`To serve again, ${facts.intent.advice.toReopen}`;
-  const advice = advise`${closed}${until}${detail}. ${next}`;
+  const advice = explain(`${closed}${until}`, detail, next);
   if (until === "") return { reason: "Closed", ...advice, busy: false, requeueMs: 15_000 };
   return { ...waitPlan("HandingOver", "", 1_000), ...advice, isScheduled: true };
 }

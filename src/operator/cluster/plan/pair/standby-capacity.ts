@@ -7,7 +7,7 @@
  * (`roomJob`) tests that beforehand, with a pod like the member's.
  */
 
-import type { Job, Problem } from "../../../types/index.ts";
+import { explainStop, type Job, type Problem } from "../../../types/index.ts";
 import {
   buildRoomJob,
   differsFromMember,
@@ -114,9 +114,12 @@ function podObstacle(facts: Facts): string | undefined {
   const job = facts.observed.standby?.roomJob;
   if (job === undefined || job.scheduled || wantedJob(facts) === undefined) return undefined;
   if (jobState(facts).kind === "Foreign")
-    return `delete Job ${job.name}: this cluster does not control it`;
+    return explainStop(`this cluster does not control Job ${job.name}`, `delete Job ${job.name}`);
   if (job.stuck === undefined) return undefined;
-  return `make room, or change spec.resources or spec.pod: Job ${job.name} cannot schedule the first member's pod beside the standby's (${job.stuck})`;
+  return explainStop(
+    `Job ${job.name} cannot schedule the first member's pod beside the standby's (${job.stuck})`,
+    "make room, or change spec.resources or spec.pod",
+  );
 }
 
 export function standbyCapacityProblem(facts: Facts): Problem | undefined {
@@ -126,6 +129,6 @@ export function standbyCapacityProblem(facts: Facts): Problem | undefined {
     standbySizeRefusal(facts.cluster, usedBytes, volumeSize(facts)),
     podObstacle(facts),
   ];
-  const message = causes.filter((it) => it !== undefined).join("; ");
+  const message = causes.filter((it) => it !== undefined).join("\n");
   return message === "" ? undefined : { reason: "StandbyLacksRoom", message };
 }

@@ -14,7 +14,10 @@ import {
   type ClusterStandby,
   commandRemedy,
   consentRemedy,
+  explain,
   hasSucceeded,
+  type MessageLine,
+  manualRemedy,
   releaseWith,
   repairRemedy,
   sideOf,
@@ -44,15 +47,22 @@ const silenceMsMax = 300_000;
 export function standbyMisuse(facts: Facts): Plan | undefined {
   const isAsked = facts.intent.restore?.standby !== undefined;
   if (standbyTransition(facts) !== undefined && !isAsked) {
-    const message =
-      "put spec.bootstrap.restore.standby back: the spec has lost it, and this cluster is a standby. To start its members, set standby.promote. To give it up, delete the EtcdCluster";
-    return stopPlan("InvalidSpec", message);
+    const advice = explain(
+      "the spec has lost spec.bootstrap.restore.standby, and this cluster is a standby",
+      advise`To stay a standby, put spec.bootstrap.restore.standby back`,
+      advise`To start its members, also set standby.promote`,
+      advise`To give it up, ${manualRemedy("delete the EtcdCluster", "the standby's data")}`,
+    );
+    return stopPlan("InvalidSpec", advice);
   }
   if (standbyTransition(facts) !== undefined || facts.intent.promote === undefined)
     return undefined;
-  const message =
-    "remove spec.bootstrap.restore.standby.promote, and set it once this cluster follows its source. If the cluster was promoted before and has been created again, that source lacks its later writes: remove standby, and name the cluster's own backups as the source";
-  return stopPlan("InvalidSpec", message);
+  const advice = explain(
+    "standby.promote is set before this cluster follows its source",
+    advise`To become a standby, remove spec.bootstrap.restore.standby.promote, and set it once this cluster follows its source`,
+    advise`If the cluster was promoted before and has been created again, that source lacks its later writes: remove standby, and name the cluster's own backups as the source`,
+  );
+  return stopPlan("InvalidSpec", advice);
 }
 
 /**
@@ -63,8 +73,12 @@ export function standbyAdoption(facts: Facts, volumes: string): Plan | undefined
   const isAsked = facts.intent.restore?.standby !== undefined;
   const hasInitialCluster = facts.observed.foreignVolumes.some((it) => it.hasInitialCluster);
   if (!isAsked || facts.intent.promote !== undefined || !hasInitialCluster) return undefined;
-  const message = `set spec.bootstrap.existingVolumes to Discard (follow the source, keep the volumes detached), or to Adopt and remove spec.bootstrap.restore.standby (run the cluster they hold): a standby starts no member, and volumes of this name exist: ${volumes}`;
-  return stopPlan("VolumesFound", message);
+  const advice = explain(
+    `a standby starts no member, and volumes of this name exist: ${volumes}`,
+    advise`To follow the source and keep the volumes detached, set spec.bootstrap.existingVolumes to Discard`,
+    advise`To run the cluster that they hold, set it to Adopt and remove spec.bootstrap.restore.standby`,
+  );
+  return stopPlan("VolumesFound", advice);
 }
 
 export const updateStandbyPod = (facts: Facts): Plan | undefined =>
@@ -152,16 +166,14 @@ export function standbyWait(facts: Facts, job: string): Plan | undefined {
   // The source's data continues in this cluster's own archive: an earlier cluster of this name has
   // taken over from the source.
   if (status.successor === sideOf(facts.cluster) && facts.intent.kind === "Steps") {
-    const message = `add spec.pair to both clusters, or set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(facts)}: the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}. ${status.lacks}`;
-    return { ...wait, problem: { reason: "StandbyFailing", message } };
+    const advice = explain(
+      `the newest data is in this cluster's own archive, and the standby has only revision ${status.revision}`,
+      status.lacks,
+      advise`To let the operator choose the data, add spec.pair to both clusters`,
+      advise`To serve that data here, set spec.bootstrap.restore.source.location.cluster to ${status.successor} and then run ${command(facts)}`,
+    );
+    return { ...wait, problem: { reason: "StandbyFailing", ...advice } };
   }
-  const inPair =
-    facts.intent.kind === "Pair" && facts.observed.standby?.offersHistory
-      ? `. A pair ignores source.history. To choose a history, first replace spec.pair and its annotation with spec.bootstrap.restore, with standby: {} and the archive of ${facts.intent.otherSide} as its source`
-      : "";
-  const advice = facts.observed.standby?.cannotTakeOver
-    ? advise`set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}: the standby's image is too old to take over`
-    : advise`${status.problem.replace(/\.$/, "")}${inPair}. ${repairRemedy("FixJob", `See the logs of Job ${job}`)}`;
   // Force promotes the data that the standby has, so it does not help one without any.
   const isPromotionBlocked =
     status.state === "Failing" &&
@@ -172,8 +184,44 @@ export function standbyWait(facts: Facts, job: string): Plan | undefined {
     ["promote", "--force"],
     `all writes${status.replayedTime ? ` after ${status.replayedTime}` : " that the standby lacks"}, archived or not`,
   );
-  const whole = isPromotionBlocked ? advise`${advice}. To promote now, ${force}` : advice;
-  return { ...wait, problem: { reason: "StandbyFailing", ...whole } };
+  const toForce = isPromotionBlocked && advise`To promote now, ${force}`;
+  const advice = facts.observed.standby?.cannotTakeOver
+    ? explain(
+        "the standby's image is too old to take over",
+        advise`To go on, set spec.version or spec.image to ${releaseWith("spec.bootstrap.restore.standby.takeOver")}`,
+        toForce,
+      )
+    : explain(
+        facts.observed.standby?.otherHistory?.cause ?? status.problem,
+        advise`${repairRemedy("FixJob", `See the logs of Job ${job}`)}`,
+        ...historyChoices(facts),
+        toForce,
+      );
+  return { ...wait, problem: { reason: "StandbyFailing", ...advice } };
+}
+
+/** For a standby that finds another cluster's log under its source's name. */
+function historyChoices({ observed, intent }: Facts): MessageLine[] {
+  const { otherHistory, offersHistory } = observed.standby ?? {};
+  // A pair ignores source.history.
+  const first =
+    intent.kind === "Pair"
+      ? `replace spec.pair and its annotation with spec.bootstrap.restore, with standby: {} and the archive of ${intent.otherSide} as its source. Then `
+      : "";
+  if (otherHistory === undefined)
+    return [
+      offersHistory &&
+        first !== "" &&
+        advise`To choose a history, first ${first}set source.history`,
+    ];
+  const choose = (id: string): string => `${first}set source.history to "${id}"`;
+  const { id, ownId } = otherHistory;
+  return [
+    ownId === undefined
+      ? advise`To promote the kept data, stop the other cluster first`
+      : advise`To stay with the source, ${choose(ownId)}`,
+    advise`To follow the other cluster, ${manualRemedy(choose(id), "the standby's data")}`,
+  ];
 }
 
 /**
@@ -205,21 +253,31 @@ function waitIn(facts: Facts, { state, revision }: ClusterStandby, job: string):
       hasProvenCapacity(facts) && !standbyCapacityProblem(facts)
         ? "catches up"
         : "waits for capacity";
-    const how =
+    const taking = `the standby ${isReady ? "is ready" : work} to take over from ${sourceName(facts)}`;
+    const advice =
       facts.intent.kind === "Pair"
-        ? advise`once that side names ${sideOf(facts.cluster)} as the primary, has a quorum and is not hibernated. If that side is lost, ${consentRemedy("promote", facts.cluster)}`
-        : `by handover ${id}`;
-    const advice = advise`the standby ${isReady ? "is ready" : work} to take over from ${sourceName(facts)} ${how}`;
+        ? explain(
+            `${taking} once that side names ${sideOf(facts.cluster)} as the primary, has a quorum and is not hibernated`,
+            advise`If that side is lost, ${consentRemedy("promote", facts.cluster)}`,
+          )
+        : explain(`${taking} by handover ${id}`);
     return { reason: isReady ? state : "Standby", ...advice, busy: false, requeueMs: 2_000 };
   }
-  const used =
-    facts.intent.kind === "Steps" && facts.intent.hasUsedTakeOver
-      ? ". The ID in standby.takeOver has been used, and has no effect"
-      : "";
-  const hibernationNote = facts.cluster.spec.hibernation?.enabled
-    ? ". spec.hibernation has no effect now, but would stop the members after a promotion"
-    : "";
-  const message = `the cluster is a standby: it follows the archive of ${sourceName(facts)} and serves no client. To promote it, run ${command(facts)}${used}${hibernationNote}`;
+  const switchover =
+    facts.intent.kind === "Pair"
+      ? `set spec.pair.primary to ${sideOf(facts.cluster)} on both sides`
+      : "see kubectl quoin switchover --help";
+  const promote = manualRemedy(`run ${command(facts)}`, "the writes that were not archived");
+  const { message } = explain(
+    `the cluster is a standby: it follows the archive of ${sourceName(facts)} and serves no client`,
+    facts.intent.kind === "Steps" &&
+      facts.intent.hasUsedTakeOver &&
+      "The ID in standby.takeOver has been used, and has no effect",
+    facts.cluster.spec.hibernation?.enabled &&
+      "spec.hibernation has no effect now, but would stop the members after a promotion",
+    advise`To switch over without a loss, ${switchover}`,
+    advise`If the source is lost, ${promote}`,
+  );
   return { reason: "Standby", message, busy: false, requeueMs: 10_000 };
 }
 
@@ -232,5 +290,10 @@ const command = ({ cluster: { metadata } }: Facts): string =>
 function consentAdvice(facts: Facts): Advice {
   const { toForce, toStayStandby } = facts.intent.advice;
   const force = commandRemedy(sideOf(facts.cluster), ["promote", "--force"], "those writes");
-  return advise`the archive of ${sourceName(facts)} still grows, so that cluster may be serving. Stop it, and the promotion goes on by itself after status.standby.growsUntil. To promote now, ${toForce}, or ${force}. To stay a standby, ${toStayStandby}`;
+  return explain(
+    `the archive of ${sourceName(facts)} still grows, so that cluster may be serving`,
+    advise`Stop it, and the promotion goes on by itself after status.standby.growsUntil`,
+    advise`To stay a standby, ${toStayStandby}`,
+    advise`To promote now, ${toForce},\nor ${force}`,
+  );
 }

@@ -9,6 +9,7 @@ import {
   advise,
   claimReport,
   editRemedy,
+  explain,
   type FoundProblem,
   hasReason,
   isClosed,
@@ -40,7 +41,11 @@ export function unclaimedProblem(facts: Facts): FoundProblem | undefined {
     ? "both sides serve, and neither closes before this one has an epoch"
     : "this side serves without an epoch, so it would not close if the other side were promoted";
   const remedy = obstacle ?? awaited(facts, params !== undefined);
-  return { reason: "TurnNotClaimed", severity, ...advise`${danger}. To claim one, ${remedy}` };
+  return {
+    reason: "TurnNotClaimed",
+    severity,
+    ...explain(danger, advise`To claim one, ${remedy}`),
+  };
 }
 
 function jobObstacle(facts: Facts): Advice | string | undefined {

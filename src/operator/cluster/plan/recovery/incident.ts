@@ -13,9 +13,11 @@ import {
   commandRemedy,
   conditionOf,
   editRemedy,
+  explain,
+  firstLine,
   hasOwnData,
   type Incident,
-  joinAdvice,
+  type MessageLine,
   recoveryRefusal,
   repairRemedy,
   sideOf,
@@ -36,7 +38,7 @@ import { mayOvertake } from "../pair/claims.ts";
 import { competingEpoch, lostEpochProblem } from "../pair/lost.ts";
 import { fullVolumes } from "../sizes/storage.ts";
 import type { Plan } from "../types.ts";
-import { failedTemplateAdvice } from "../update/rollout.ts";
+import { correctTemplate, failedTemplate } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
 import { promoteInstead, withoutVolumes } from "./no-volume.ts";
 
@@ -111,48 +113,58 @@ function isStopped(facts: Facts, member: ObservedMember): boolean {
 }
 
 /** Why no recovery is offered now, and what to do instead. */
-export const recoveryObstacle = (facts: Facts): Advice | string | undefined =>
+interface Obstacle {
+  readonly cause: string;
+  readonly choice?: Advice;
+}
+
+export const recoveryObstacle = (facts: Facts): Obstacle | undefined =>
   hardObstacle(facts) ?? unprovenTemplate(facts);
 
 /** The obstacles to a recovery that hold even if the user names a survivor. */
-export const hardObstacle = (facts: Facts): Advice | string | undefined =>
+export const hardObstacle = (facts: Facts): Obstacle | undefined =>
   epochObstacle(facts) ?? stoppedByHand(facts);
 
 /**
  * Applies to one of a pair of clusters, if the other one has claimed the right to serve (a newer
  * epoch).
  */
-function epochObstacle(facts: Facts): Advice | string | undefined {
-  if (facts.status.demotion !== undefined) return "this cluster is becoming a standby";
+function epochObstacle(facts: Facts): Obstacle | undefined {
+  if (facts.status.demotion !== undefined) return { cause: "this cluster is becoming a standby" };
   // A closed side's consent is to reopen, which needs a quorum.
   const { phase, ifVoided } = facts.status.handover ?? {};
   if (phase === "Reopening" && !ifVoided) return undefined;
   // With a consent to overtake the other side's epoch, a recovery is offered even if the storage is
   // down. The recovered member may still have to wait for the storage, to claim its epoch there.
   const lost = mayOvertake(facts, competingEpoch(facts)) ? undefined : lostEpochProblem(facts);
-  return lost && advise`this side has lost the pair's epoch. First ${lost}`;
+  return (
+    lost && {
+      cause: "this side has lost the pair's epoch",
+      choice: advise`First choose the side that goes on, as problem TurnLost says`,
+    }
+  );
 }
 
-function stoppedByHand(facts: Facts): string | undefined {
+function stoppedByHand(facts: Facts): Obstacle | undefined {
   const stopped = facts.members.filter((it) => isStopped(facts, it)).map((it) => it.name);
   if (stopped.length === 0) return undefined;
-  const next = facts.cluster.spec.paused
-    ? "remove spec.paused to start them"
-    : "wait for their start";
-  return `members were scaled to 0 by hand (${stopped.join(", ")}): ${next}`;
+  const choice = facts.cluster.spec.paused
+    ? advise`To start them, remove spec.paused`
+    : advise`Wait for their start`;
+  return { cause: `members were scaled to 0 by hand (${stopped.join(", ")})`, choice };
 }
 
 /**
  * A change of the spec with which a member did not start blocks a recovery, because the survivor
  * would start with the same pod template.
  */
-function unprovenTemplate(facts: Facts): Advice | undefined {
+function unprovenTemplate(facts: Facts): Obstacle | undefined {
   const runs = facts.members.some(
     (it) => it.probe !== undefined && it.pod?.digest === facts.templateDigest,
   );
-  return runs || facts.status.provenTemplate === facts.templateDigest
-    ? undefined
-    : failedTemplateAdvice(facts);
+  const failed = failedTemplate(facts);
+  if (runs || facts.status.provenTemplate === facts.templateDigest || !failed) return undefined;
+  return { cause: `${failed.member} did not start with the changed spec`, choice: correctTemplate };
 }
 
 /** Updates the incident. Unreachable members keep their last known log positions. */
@@ -310,7 +322,7 @@ export function incidentAdvice(facts: Facts, incident: Incident): Advice {
   const destroyed = inState("Destroyed");
   const answering = inState("Healthy", "Answering");
   const possiblyAlive = inState("Stopped", "Unreachable");
-  const parts = [
+  return explain(
     `Incident ${id}: no quorum of ${votersOf(facts, members).length} members since ${since}, so writes fail`,
     destroyed.length > 0
       ? `Destroyed: ${listed(destroyed, since)}`
@@ -319,9 +331,7 @@ export function incidentAdvice(facts: Facts, incident: Incident): Advice {
     ...(possiblyAlive.length > 0 ? [`May be alive: ${listed(possiblyAlive, since)}`] : []),
     ...endedHandover(facts, since),
     ...outlook(facts, incident, members.length - destroyed.length, possiblyAlive.length > 0),
-  ];
-  // No final full stop, because the last part is a command to copy.
-  return joinAdvice(parts, ". ");
+  );
 }
 
 /**
@@ -340,21 +350,23 @@ function outlook(
   incident: Incident,
   remaining: number,
   mayReturn: boolean,
-): (Advice | string)[] {
+): MessageLine[] {
   const { members } = incident;
   const obstacle = remaining > 0 ? recoveryObstacle(facts) : epochObstacle(facts);
-  if (obstacle !== undefined) return [advise`No recovery is offered, because ${obstacle}`];
+  if (obstacle !== undefined)
+    return [`No recovery is offered, because ${obstacle.cause}`, obstacle.choice];
   const survivor = members.find((it) => it.name === incident.survivor);
   const nodeReturn = returnOfNodes(facts, members);
   if (survivor === undefined) {
-    const restore = advise`No volume is left to recover from: ${withoutVolumes(facts)}`;
-    return [...nodeReturn, ...promoteInstead(facts), restore];
+    const none = "No volume is left to recover from";
+    return [none, ...nodeReturn, ...promoteInstead(facts), ...withoutVolumes(facts)];
   }
   // A member that was joining may have an empty disk, and the same recovery would then fail again and again.
   const { kind, phase, message } = facts.status.transition ?? {};
   if (kind === "Recovery" && phase === "Failed" && !survivor.lastLogIndex)
     return [
-      advise`No log is known on ${survivor.name}, and the last recovery has failed (${message}). Unless you have fixed that cause: ${withoutVolumes(facts)}`,
+      `No log is known on ${survivor.name}, and the last recovery has failed (${firstLine(message ?? "")}). Unless you have fixed that cause, do not recover again`,
+      ...withoutVolumes(facts),
     ];
   const voters = votersOf(facts, members);
   const back =
@@ -369,18 +381,19 @@ function outlook(
     more.length > 0
       ? `the entries that other members held beyond it would be lost: ${more.join(", ")}`
       : "writes that only the others held would be lost, but no such write is known";
-  const full = fullVolumes(facts);
+  const isFull = fullVolumes(facts) !== undefined;
   return [
     ...back,
     ...nodeReturn,
-    ...(full === undefined ? [] : [`Before you consider a recovery, note that ${full}`]),
+    isFull &&
+      advise`Before you consider a recovery, make room on the full volumes, as problem VolumeFull says`,
     `Recovery would keep ${survivor.name} with its whole log (${logPositionText(survivor)}); ${loss}`,
     ...promoteInstead(facts),
     offer(facts, incident, mayReturn),
   ];
 }
 
-/** One sentence, if the Node of a member's local volume is gone. */
+/** A choice, if the Node of a member's local volume is gone. */
 function returnOfNodes(facts: Facts, members: readonly IncidentMember[]): Advice[] {
   const hosts = new Set(members.flatMap((it) => goneHost(facts, it) ?? []));
   if (hosts.size === 0) return [];
@@ -399,5 +412,5 @@ function offer(facts: Facts, incident: Incident, mayReturn: boolean): Advice {
     command,
     "any writes that only the other members had",
   );
-  return advise`To consent${mayReturn ? ", once the members that may be alive are given up" : ""}, ${recover}. Without the plugin: ${consentCommand(facts, incident.id)}`;
+  return advise`To consent${mayReturn ? ", once the members that may be alive are given up" : ""}, ${recover}\nWithout the plugin: ${consentCommand(facts, incident.id)}`;
 }

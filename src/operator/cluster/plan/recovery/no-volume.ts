@@ -12,6 +12,7 @@ import {
   type EtcdBackupSchedule,
   editRemedy,
   isHandedOver,
+  type MessageLine,
   type Remedy,
   repairRemedy,
   restoreObstacle,
@@ -23,18 +24,18 @@ import { isVoiding, presentJob } from "../pair/close.ts";
 
 const unsavedWrites = "the writes that no backup has";
 
-/** Completes "No volume is left to recover from: ". */
-export function withoutVolumes(facts: Facts): Advice {
+/** The way back to a cluster that serves, if there is no volume to recover from. */
+export function withoutVolumes(facts: Facts): MessageLine[] {
   if (facts.cluster.spec.paused)
-    return advise`to restore a backup, first ${editRemedy({ "spec.paused": null })}`;
+    return [advise`To restore a backup, first ${editRemedy({ "spec.paused": null })}`];
   const obstacle = restoreObstacle(facts.cluster);
   if (obstacle === "Handover") return endHandover(facts);
   if (obstacle !== undefined)
-    return advise`wait for ${facts.status.transition?.request ?? "the present work"}`;
-  return advise`${restoreAdvice(facts)}`;
+    return [advise`Wait for ${facts.status.transition?.request ?? "the present work"}`];
+  return [restoreAdvice(facts)];
 }
 
-/** One sentence, if promoting the standby may be quicker than a recovery or a restore. */
+/** A choice, if promoting the standby may be quicker than a recovery or a restore. */
 export function promoteInstead(facts: Facts): Advice[] {
   const { intent, cluster } = facts;
   if (intent.kind !== "Pair" || isHandedOver(cluster) || lacksOwnBase(facts)) return [];
@@ -43,18 +44,25 @@ export function promoteInstead(facts: Facts): Advice[] {
   return [advise`If ${intent.otherSide} is the standby, it can take this side's place: ${promote}`];
 }
 
-function endHandover(facts: Facts): Advice {
+function endHandover(facts: Facts): MessageLine[] {
   const { toReopen, toForceOpen } = facts.intent.advice;
   const { id, standby } = facts.status.handover ?? {};
-  if (isHandedOver(facts.cluster)) return advise`${standby} has taken over, with all writes`;
-  if (standby === undefined && facts.intent.kind === "Pair") return advise`${beginAgain(facts)}`;
+  if (isHandedOver(facts.cluster)) return [`${standby} has taken over, with all writes`];
+  if (standby === undefined && facts.intent.kind === "Pair")
+    return [advise`To begin again, ${beginAgain(facts)}`];
   if (!isVoiding(facts))
-    return advise`to restore a backup here, first take handover ${id} back: ${toReopen.loses && `make sure that ${standby} neither serves nor takes over, and `}${toReopen}`;
+    return [
+      advise`To restore a backup here, first take handover ${id} back: ${toReopen.loses && `make sure that ${standby} neither serves nor takes over, and `}${toReopen}`,
+    ];
   const { report, stuck } = presentJob(facts) ?? {};
-  const voiding = `a restore has to wait until the storage shows the end of handover ${id}`;
-  if (presentJob(facts) !== undefined && (report ?? stuck) === undefined) return advise`${voiding}`;
+  const voiding = `A restore has to wait until the storage shows the end of handover ${id}`;
+  if (presentJob(facts) !== undefined && (report ?? stuck) === undefined) return [voiding];
   const fix = repairRemedy("FixJob", "fix what HandoverBlocked reports");
-  return advise`${voiding}. If that fails, ${fix}. Or make sure that ${standby} does not serve, and ${toForceOpen}`;
+  return [
+    voiding,
+    advise`If that fails, ${fix}`,
+    advise`To go on without the storage, make sure that ${standby} does not serve, and ${toForceOpen}`,
+  ];
 }
 
 /** The consent with which a side drops its members, and starts from the pair's storage again. */
@@ -82,17 +90,18 @@ function lacksOwnBase(facts: Facts): boolean {
   return !(newestMs(schedule) > Date.parse(since ?? ""));
 }
 
-function restoreAdvice(facts: Facts): Advice | Remedy {
+function restoreAdvice(facts: Facts): Advice {
   const { schedules = [] } = facts.observed;
   const ofPair = epochSchedule(facts);
   // A restore would be refused, because the other side has kept writing after this data.
   if (reportedCompetingEpoch(facts) !== undefined)
-    return advise`to follow the side that has the latest epoch, ${facts.intent.advice.toFollow}`;
+    return advise`To follow the side that has the latest epoch, ${facts.intent.advice.toFollow}`;
   if (lacksOwnBase(facts))
-    return advise`to begin again with the newest data of either side, ${beginAgain(facts)}`;
+    return advise`To begin again with the newest data of either side, ${beginAgain(facts)}`;
   const schedule = ofPair ?? schedules.toSorted((a, b) => newestMs(b) - newestMs(a))[0];
   if (schedule === undefined)
-    return repairRemedy("FindBackup", "restore a backup with an EtcdRestore", unsavedWrites);
+    return advise`To serve again, ${repairRemedy("FindBackup", "restore a backup with an EtcdRestore", unsavedWrites)}`;
   const flags = [`--schedule=${schedule.metadata.name}`, "--in-place"];
-  return commandRemedy(sideOf(facts.cluster), ["restore", ...flags], unsavedWrites);
+  const restore = commandRemedy(sideOf(facts.cluster), ["restore", ...flags], unsavedWrites);
+  return advise`To restore the newest backup, ${restore}`;
 }

@@ -11,11 +11,14 @@ import {
   type Advice,
   advise,
   editRemedy,
+  explain,
   type Incident,
+  type MessageLine,
   type Problem,
   possibleSurvivors,
   recoveryRefusal,
   type Transition,
+  withLastLine,
 } from "../../../types/index.ts";
 import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
@@ -74,7 +77,11 @@ export function quorumProblem(facts: Facts): Problem {
   const { transition } = facts.status;
   const isRecovery = transition?.kind === "Recovery" && isBeforeSwitch(facts, transition);
   const advice = isRecovery
-    ? advise`Recovering from incident ${transition.request}: ${transition.message}${alternatives(facts, transition)}`
+    ? explain(
+        `Recovering from incident ${transition.request}, in phase ${transition.phase}`,
+        transition.message && `Now: ${transition.message}`,
+        alternative(facts, transition),
+      )
     : quorumAdvice(facts);
   return { reason: "QuorumLost", ...advice };
 }
@@ -83,31 +90,31 @@ export function quorumProblem(facts: Facts): Problem {
  * What to do if the survivor does not come up. No member has ever run on a volume without
  * `initialCluster`.
  */
-function alternatives(facts: Facts, transition: Transition): string {
+function alternative(facts: Facts, transition: Transition): MessageLine {
   const left = facts.members
     .filter((it) => it.volume?.initialCluster !== undefined)
     .map((it) => it.name);
-  if (transition.phase === "PreFlight" || transition.phase === "Switching") return "";
+  if (transition.phase === "PreFlight" || transition.phase === "Switching") return undefined;
   if (left.length === 0) {
-    return ". No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place";
+    return advise`No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place`;
   }
-  return `. If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: ${left.join(", ")}`;
+  return advise`If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: ${left.join(", ")}`;
 }
 
 /** Describes the lost quorum, and why a consent was refused if it was. */
 function quorumAdvice(facts: Facts): Advice {
   const total = facts.status.members?.filter((it) => !it.learner).length ?? facts.members.length;
   const silent = facts.members.filter((it) => !isHealthy(it)).map((it) => nameWithFault(it));
-  const plain = `no quorum of ${total} members answers; not healthy: ${silent.join(", ") || "none"}`;
+  const plain = `no quorum of ${total} members answers`;
   const consent = consentOf(facts);
   const unpause =
-    facts.cluster.spec.paused === true
-      ? advise`. A paused cluster gets no incident. To recover or restore it, first ${editRemedy({ "spec.paused": null })}`
-      : undefined;
+    facts.cluster.spec.paused === true &&
+    advise`A paused cluster gets no incident. To recover or restore it, first ${editRemedy({ "spec.paused": null })}`;
   const shown = facts.status.incident
     ? incidentAdvice(facts, describeIncident(facts, facts.status.incident))
-    : advise`${plain}${unpause}`;
-  return consent.kind === "refused" ? advise`${consent.message}. ${shown}` : shown;
+    : explain(plain, `Not healthy: ${silent.join(", ") || "none"}`, unpause);
+  if (consent.kind !== "refused") return shown;
+  return { ...shown, message: withLastLine(shown.message, consent.message) };
 }
 
 const nameWithFault = (member: ObservedMember): string =>

@@ -8,12 +8,14 @@
 
 import {
   cancelledMessage,
+  explainStop,
   failureOf,
   filledSeed,
   hasReason,
   isTransient,
   restoreObstacle,
   type Transition,
+  withLastLine,
 } from "../../../types/index.ts";
 import {
   podName,
@@ -238,7 +240,7 @@ function validate(facts: Facts, transition: Transition, next: ObservedIncarnatio
 /** Fails a restore. The serving members are unchanged, and removeLeftovers() cleans up. */
 function fail(facts: Facts, transition: Transition, why: string): Plan {
   const safe = "The cluster was not changed. Fix the cause, then create a new EtcdRestore.";
-  return latchPhase(facts, transition, "Failed", `${why.replace(/\.?$/, ".")} ${safe}`);
+  return latchPhase(facts, transition, "Failed", withLastLine(why, safe));
 }
 
 /**
@@ -348,7 +350,10 @@ export function finishTransition(facts: Facts): Plan | undefined {
     return completePhase(facts, transition, message);
   }
   const list = [...hashes.byMember].map(([name, hash]) => `${name} ${hash}`).join(", ");
-  const message = `check the data before you write: HashKV at revision ${hashes.revision} differs between members (${list}); the old volumes are kept, labelled quoin.dev/detached-from`;
+  const message = explainStop(
+    `HashKV at revision ${hashes.revision} differs between members (${list}). The old volumes are kept, labelled quoin.dev/detached-from`,
+    "check the data before you write",
+  );
   return {
     ...waitPlan(reasonOf(transition), message, 10_000),
     problem: { reason: "HashMismatch", message },

@@ -7,7 +7,7 @@
  */
 
 import { quoted } from "../../../../lib/text/quoted.ts";
-import type { Problem, Transition } from "../../../types/index.ts";
+import { explainStop, type Problem, type Transition } from "../../../types/index.ts";
 import { serverImage } from "../../objects/index.ts";
 import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
@@ -30,8 +30,10 @@ function loginProblem({ observed }: Facts): Problem | undefined {
   if (userProblem !== undefined) return { reason: "UserSecretInvalid", message: userProblem };
   const { enable, rootUsers } = wantedAccess(observed);
   if (!enable || hasPassword || rootUsers.length > 0) return undefined;
-  const message =
-    "create a Secret with the keys username and password, and name it in spec.auth.secretRef: the restored data gets authentication, and the operator has no client certificate with a common name";
+  const message = explainStop(
+    "the restored data gets authentication, and the operator has no client certificate with a common name",
+    "create a Secret with the keys username and password, and name it in spec.auth.secretRef",
+  );
   return { reason: "AuthBlocked", message };
 }
 
@@ -66,11 +68,18 @@ export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | un
   const what = transition.kind === "Restore" ? "the backup" : "the survivor's disk";
   const advice = `put the login of a user who has the role root in ${what} into ${secret === undefined ? "a Secret, and name it in spec.auth.secretRef" : `Secret ${secret}`}`;
   const image = serverImage(facts.cluster, facts.context.defaultImage);
+  const cause = facts.observed.userProblem ? `: ${facts.observed.userProblem}` : "";
   const other =
     transition.kind === "Restore"
-      ? `. Or restore again with the operator's version: the Job of ${image} did not set the present login`
-      : "";
-  return `${transition.seed} refuses the operator (${denied}): ${facts.observed.userProblem ?? advice}${other}`;
+      ? [
+          `restore again with the operator's version: the Job of ${image} did not set the present login`,
+        ]
+      : [];
+  return explainStop(
+    `${transition.seed} refuses the operator (${denied})${cause}`,
+    advice,
+    ...other,
+  );
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   type BackupDestination,
   type BootstrapRestore,
   type EmptyStart,
+  explain,
   type Job,
   type ResolvedSource,
   repairRemedy,
@@ -37,11 +38,13 @@ export function bootstrapTransition(facts: Facts): Transition | undefined {
   return facts.life.kind === "Formed" ? undefined : transition;
 }
 
-export const sourceMissing = (why: string | Advice): Plan =>
+export const sourceMissing = (why: string, ...choices: Advice[]): Plan =>
   stopPlan(
     "RestoreSourceMissing",
-    advise`${why}. Nothing was restored; spec.bootstrap.restore may be changed.`,
+    explain(why, "Nothing was restored; spec.bootstrap.restore may be changed", ...choices),
   );
+
+export const fixLookUp = advise`${repairRemedy("FixJob", "Fix that, and the Job tries again")}`;
 
 /** Records in status.transition which data the seed gets, and so begins the restore. */
 export function latchSource(
@@ -79,15 +82,17 @@ export function latchSource(
   );
 }
 
-/** Runs `job` again and again, and reports why it has found no backup. */
-export function awaitLookUp(facts: Facts, job: Job, result: NoBackup & Advice): Plan {
-  const { kind, message, next } = result;
-  const fix = repairRemedy("FixJob", "fix that, and the Job tries again");
-  const advice = kind === "retrying" ? advise`${message}: ${fix}` : advise`${result}`;
-  if (kind !== "running" && next === undefined)
-    return facts.intent.kind === "Pair"
-      ? stopPlan("RestoreSourceMissing", advice)
-      : sourceMissing(advice);
+/**
+ * Runs `job` again and again, and reports why it has found no backup. A side of a pair has other
+ * choices than spec.bootstrap.restore, and gives them in `ofPair`.
+ */
+export function awaitLookUp(facts: Facts, job: Job, result: NoBackup, ofPair?: Advice): Plan {
+  const { kind, next } = result;
+  const { message } = ofPair ?? result;
+  if (kind !== "running" && next === undefined) {
+    if (ofPair !== undefined) return stopPlan("RestoreSourceMissing", ofPair);
+    return kind === "retrying" ? sourceMissing(message, fixLookUp) : sourceMissing(message);
+  }
   const work =
     next === "create"
       ? stepPlan({ kind: "create", object: job }, "Restoring", message)

@@ -6,7 +6,15 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import type { Condition, Problem, Reason } from "../../../types/index.ts";
+import {
+  advise,
+  type Condition,
+  explain,
+  explainStop,
+  type MessageLine,
+  type Problem,
+  type Reason,
+} from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -109,7 +117,10 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
   const volume = volumesOf(facts).find((it) => isOverdue(facts, it));
   if (volume === undefined) {
     const obstacle = quotaObstacle(facts);
-    const message = `make room in the namespace, or set spec.resources: the members cannot restart with the quota for volumes of ${volumeSize(facts)}, because ${obstacle}`;
+    const message = explainStop(
+      `the members cannot restart with the quota for volumes of ${volumeSize(facts)}, because ${obstacle}`,
+      "make room in the namespace, or set spec.resources",
+    );
     return obstacle === undefined ? undefined : { reason: "GrowthStuck", message };
   }
   const { name, size, capacity, expansion, enlargedAt } = volume;
@@ -119,7 +130,11 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
   const hint = expansion?.awaitsMount
     ? (restartObstacle(facts.observed) ?? restart)
     : "a provider may limit expansions, as EBS does to four in 24 hours";
-  const message = `volume ${name} has not grown to ${size} (${expansion?.message ?? "no storage driver has answered"}); ${hint}. Correct what kubectl -n ${facts.cluster.metadata.namespace} describe pvc ${name} shows, or set ${sizeField(facts.cluster)} back to ${capacity}`;
+  const message = explainStop(
+    `volume ${name} has not grown to ${size}. Cause: ${expansion?.message ?? "no storage driver has answered"}; ${hint}`,
+    `correct what kubectl -n ${facts.cluster.metadata.namespace} describe pvc ${name} shows`,
+    `set ${sizeField(facts.cluster)} back to ${capacity}`,
+  );
   return { reason: "GrowthStuck", message };
 }
 
@@ -136,18 +151,19 @@ export function fullVolumes(facts: Facts): string | undefined {
   const full = facts.members.filter(
     ({ pod, probe }) => probe === undefined && pod?.ready === false && pod.outOfSpace,
   );
-  return full.length === 0 ? undefined : `the volume is full for ${names(full)}: ${advice(facts)}`;
+  return full.length === 0 ? undefined : `the volume is full for ${names(full)}`;
 }
 
 const names = (members: readonly ObservedMember[]): string =>
   members.map((it) => it.name).join(", ");
 
-function advice(facts: Facts): string {
+function roomAdvice(facts: Facts): MessageLine {
   const size = storageSize(facts.cluster);
   if (!(quantityBytes(size) > quantityBytes(volumeSize(facts) ?? "")))
-    return "raise spec.storage.size";
-  if (facts.cluster.spec.paused === true) return "remove spec.paused, so that the volumes grow";
-  return growthRefusal(facts) ?? `the volumes are growing to ${size} (see kubectl describe pvc)`;
+    return advise`To make room, raise spec.storage.size`;
+  if (facts.cluster.spec.paused === true)
+    return advise`To let the volumes grow, remove spec.paused`;
+  return growthRefusal(facts) ?? `The volumes are growing to ${size} (see kubectl describe pvc)`;
 }
 
 /** The free share of a member's volume. Uses the last known values if it does not answer. */
@@ -178,10 +194,14 @@ type StorageState = Problem<Reason<"cluster", "StorageReady">>;
 /** The messages contain no changing numbers, since each change would cause a status write. */
 export function spaceProblem(facts: Facts): StorageState | undefined {
   const full = fullVolumes(facts);
-  if (full !== undefined) return { reason: "VolumeFull", message: full };
+  if (full !== undefined)
+    return { reason: "VolumeFull", message: explain(full, roomAdvice(facts)).message };
   const low = facts.members.filter((it) => (freeShare(facts, it) ?? 1) < freeShareMin);
   if (low.length === 0) return undefined;
-  const message = `less than a tenth of the volume is free for ${names(low)}: ${advice(facts)}`;
+  const { message } = explain(
+    `less than a tenth of the volume is free for ${names(low)}`,
+    roomAdvice(facts),
+  );
   return { reason: "SpaceLow", message };
 }
 

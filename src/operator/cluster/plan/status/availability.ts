@@ -43,8 +43,11 @@ export function availability(
     (facts.life.kind === "Formed" || facts.status.incident !== undefined) &&
     !hasQuorum(facts) &&
     !isBriefOutage(facts);
-  if (!bootstrapped && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum)
-    return { value: false, reason: "Bootstrapping", message: ready };
+  if (!bootstrapped && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum) {
+    const serves = facts.life.kind === "Formed" && facts.observed.live !== undefined;
+    const note = serves ? "; the cluster serves, and is Available once all have joined" : "";
+    return { value: false, reason: "Bootstrapping", message: ready + note };
+  }
   // The cluster serves no client on purpose: it is hibernated, or closed so that a standby can take
   // over.
   const outage = hibernationOutage(facts) ?? closedToClientsOutage(facts);

@@ -9,6 +9,8 @@
 import { parsePeriod } from "../../../../lib/text/duration.ts";
 import { joinBundles } from "../../../../pki/index.ts";
 import {
+  advise,
+  explain,
   issuerRefusal,
   type Problem,
   sharesMembersWithEtcd,
@@ -307,7 +309,7 @@ function unusable(facts: Facts): Plan | undefined {
     broken ?? names.map((name) => faultOf(facts, name)).find((text) => text !== undefined);
   if (fault === undefined || (isFormed && fault === broken)) return undefined;
   const isWaiting = !isFormed && tlsOf(facts.cluster).client !== "Secret" && broken === undefined;
-  const message = `${fault}. The operator continues once this is corrected`;
+  const { message } = explain(fault, "The operator continues once this is corrected");
   if (!isWaiting) return stopPlan("CertificateUnusable", message, 5_000);
   return waitPlan("WaitingForCertificates", `waiting: ${fault}`, 2_000);
 }
@@ -372,7 +374,10 @@ export function certificateProblem(facts: Facts): Problem | undefined {
     const until = new Date(live.certificate.notAfterMs).toISOString();
     return {
       reason: "CertificateExpires",
-      message: `renew Secret ${name}: it expires at ${until}`,
+      message: explain(
+        `the certificate in Secret ${name} expires at ${until}`,
+        advise`Before then, renew Secret ${name}`,
+      ).message,
     };
   }
   return publishedProblem(facts);

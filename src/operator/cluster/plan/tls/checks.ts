@@ -7,7 +7,7 @@
  */
 
 import { allowsUsage, isTrustedBy } from "../../../../pki/index.ts";
-import type { TlsSetting, TlsSource } from "../../../types/index.ts";
+import { explainStop, type TlsSetting, type TlsSource } from "../../../types/index.ts";
 import {
   type CertificateUse,
   certificateSource,
@@ -81,7 +81,10 @@ export function mountedCertificates({ cluster }: Facts, portName: TlsPortName): 
     volumeMounts.some(({ name }) => name === volume),
   );
   if (user === undefined) return undefined;
-  return `remove the mount ${volume} from container ${user.name} in spec.pod: without ${portName} TLS the pods have no such volume`;
+  return explainStop(
+    `without ${portName} TLS the pods have no such volume`,
+    `remove the mount ${volume} from container ${user.name} in spec.pod`,
+  );
 }
 
 /** Without TLS, the operator's certificate no longer logs it in. */
@@ -91,7 +94,10 @@ export function missingPassword(facts: Facts): string | undefined {
   const advice =
     facts.observed.userProblem ??
     "name a Secret with the username and the password of a user who has the role root in spec.auth.secretRef.name";
-  return `${advice}: authentication is enabled, so without client TLS the operator and its backups would be locked out. Client TLS stays on until then`;
+  return explainStop(
+    "authentication is enabled, so without client TLS the operator and its backups would be locked out. Client TLS stays on until then",
+    advice,
+  );
 }
 
 /**
@@ -105,13 +111,19 @@ export function lockedOutUsers(facts: Facts, to: TlsSetting): string | undefined
   if (!hasTls(cluster, "client")) return undefined;
   if (certificateSourceInSpec(cluster, "client")?.mode === "Disabled") {
     if (all.length === 0) return undefined;
-    return `replace ${usersText(all)} by users with authentication.type Password: without client TLS no certificate logs in. Client TLS stays on until they are deleted`;
+    return explainStop(
+      "without client TLS no certificate logs in. Client TLS stays on until the users with certificates are deleted",
+      `replace ${usersText(all)} by users with authentication.type Password`,
+    );
   }
   const issued = all.filter((user) => user.isIssued);
   const losesIssuer =
     to.source.mode === "Secret" && certificateSource(cluster, "client").mode !== "Secret";
   if (!losesIssuer || issued.length === 0) return undefined;
-  return `give the applications of ${usersText(issued)} certificates of the new issuer, which the members already accept, then set authentication.type to ExternalCertificate: in mode Secret the operator issues no certificates`;
+  return explainStop(
+    "in mode Secret the operator issues no certificates",
+    `give the applications of ${usersText(issued)} certificates of the new issuer, which the members already accept, then set authentication.type to ExternalCertificate`,
+  );
 }
 
 function usersText(users: readonly { readonly name: string }[]): string {

@@ -4,7 +4,7 @@
  */
 
 import { joinBundles } from "../../../../pki/index.ts";
-import type { Problem } from "../../../types/index.ts";
+import { advise, explain, explainStop, type Problem } from "../../../types/index.ts";
 import {
   clientEndpoints,
   clientSecretName,
@@ -117,11 +117,18 @@ export function publishedProblem(facts: Facts): Problem | undefined {
   const own = operatorSecretName(facts.cluster);
   const from = clientSourceName(facts.cluster);
   if (from !== undefined && isOperators(facts, from)) {
-    const message = `put a different certificate into Secret ${from} than into ${own}: applications would get the operator's identity, so Secret ${secret} is not written`;
+    const message = explainStop(
+      `applications would get the operator's identity, so Secret ${secret} is not written`,
+      `put a different certificate into Secret ${from} than into ${own}`,
+    );
     return { reason: "SharedIdentity", message };
   }
   if (from !== undefined || !hasOperatorIdentity(published(facts))) return undefined;
-  const message = `name the certificate of applications in spec.tls.client.applicationSecretRef: an operator before 0.1 copied the operator's identity ${own} into Secret ${secret}, which applications mount. To give them only ca.crt and endpoints, delete Secret ${secret}`;
+  const { message } = explain(
+    `an operator before 0.1 copied the operator's identity ${own} into Secret ${secret}, which applications mount`,
+    advise`To give them their own, name the certificate of applications in spec.tls.client.applicationSecretRef`,
+    advise`To give them only ca.crt and endpoints, delete Secret ${secret}`,
+  );
   return { reason: "SharedIdentity", message };
 }
 

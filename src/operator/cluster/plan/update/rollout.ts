@@ -7,8 +7,8 @@
  */
 
 import {
-  type Advice,
   advise,
+  explain,
   type FailedTemplate,
   type Problem,
   repairRemedy,
@@ -111,13 +111,8 @@ export function failedTemplate(facts: Facts): FailedTemplate | undefined {
   return facts.members.some((it) => it.name === known?.member && isHealthy(it)) ? undefined : known;
 }
 
-/** What to do about a failed template; undefined when none has failed. */
-export function failedTemplateAdvice(facts: Facts): Advice | undefined {
-  const failed = failedTemplate(facts);
-  if (failed === undefined) return undefined;
-  const correct = repairRemedy("CorrectSpec", "correct the change or take it back");
-  return advise`${failed.member} did not start with the changed spec (${failed.message}): ${correct}`;
-}
+/** What to do about a failed template. */
+export const correctTemplate = advise`To start it, ${repairRemedy("CorrectSpec", "correct the change or take it back")}`;
 
 /**
  * Set if a member did not start with the spec's template, and no other member may restart for it.
@@ -126,10 +121,16 @@ export function failedTemplateAdvice(facts: Facts): Advice | undefined {
 export function failedTemplateProblem(facts: Facts): Problem<"TemplateFailed"> | undefined {
   const voters =
     facts.voterCount || (facts.status.members ?? []).filter((it) => !it.learner).length;
-  const advice = voters <= 2 ? failedTemplateAdvice(facts) : undefined;
-  if (advice === undefined) return undefined;
-  const whole = advise`${advice}; no other member restarts for it, since another failure would stop all writes. If the cause has passed, any change of spec.pod.annotations tries again`;
-  return { reason: "TemplateFailed", ...whole };
+  const failed = voters <= 2 ? failedTemplate(facts) : undefined;
+  if (failed === undefined) return undefined;
+  const advice = explain(
+    `${failed.member} did not start with the changed spec`,
+    `Cause: ${failed.message}`,
+    "No other member restarts for it, since another failure would stop all writes",
+    correctTemplate,
+    advise`If the cause has passed, any change of spec.pod.annotations tries again`,
+  );
+  return { reason: "TemplateFailed", ...advice };
 }
 
 /**

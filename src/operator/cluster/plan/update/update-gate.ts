@@ -7,7 +7,7 @@
  * approves that digest.
  */
 
-import type { Problem } from "../../../types/index.ts";
+import { explainStop, type Problem } from "../../../types/index.ts";
 import { type Facts, waitPlan } from "../facts/facts.ts";
 import { allowsRestarts, hasKnownZone, windowText } from "../facts/maintenance-windows.ts";
 import type { Plan } from "../types.ts";
@@ -59,6 +59,9 @@ export function awaitApprovalOrWindow(facts: Facts): Plan | undefined {
 export function maintenanceWindowProblem(facts: Facts): Problem | undefined {
   const window = facts.cluster.spec.maintenanceWindows?.find((it) => !hasKnownZone(it));
   if (window === undefined) return undefined;
-  const message = `use a time zone such as Europe/Berlin in spec.maintenanceWindows: the operator does not know "${window.timeZone}", so that window never opens`;
+  const message = explainStop(
+    `the operator does not know "${window.timeZone}", so that window never opens`,
+    "use a time zone such as Europe/Berlin in spec.maintenanceWindows",
+  );
   return { reason: "InvalidSpec", message };
 }
