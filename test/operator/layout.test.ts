@@ -43,10 +43,10 @@ test("plans wait for nothing, and read neither the clock nor random numbers", ()
   assert.deepEqual(matches("*/plan/**/*.ts", /\bawait |Date\.now|new Date\(\)|Math\.random/g), []);
 });
 
-test("only types/life.ts takes an absent field of status for a state", () => {
+test("only types/cluster/life.ts takes an absent field of status for a state", () => {
   const absence = /status\??\.(clusterID|clusterToken|seed|turn) [!=]== undefined/g;
   assert.deepEqual(matches("{.,../plugin}/**/*.ts", absence), [
-    "types/life.ts: status?.turn === undefined",
+    "types/cluster/life.ts: status?.turn === undefined",
   ]);
 });
 

@@ -13,9 +13,9 @@ imports:
   "@kubernetes/client-node": [V1EnvFromSource, V1PodSecurityContext, V1SecurityContext, V1Volume, V1VolumeMount]
   src/backup/index.ts: [ArchivePoint, BackupDestination, BackupSizes, Lock, PassedVerification, ReachedPoint]
   src/operator/runtime/objects.ts: [V1Affinity, V1Container, V1EnvVar, V1ResourceRequirements, V1Toleration, V1TopologySpreadConstraint]
-  src/operator/types/conditions.ts: [Condition]
-  src/operator/types/problems.ts: [ClusterProblem]
-  src/operator/types/reasons.ts: [Reason]
+  src/operator/types/conditions/conditions.ts: [Condition]
+  src/operator/types/conditions/problems.ts: [ClusterProblem]
+  src/operator/types/conditions/reasons.ts: [Reason]
   src/operator/types/spec-parts.ts: [BackupOptions]
   src/operator/types/status-parts.ts: [ArchiveStatus, ClusterStandby, LatchedRestore, RestoreLocation, TlsSetting, TlsSource, TlsStage]
 

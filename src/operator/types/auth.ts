@@ -1,10 +1,10 @@
 /** Authentication of an EtcdCluster, and the resources EtcdUser and EtcdRole. */
 
 import type { KubeObject } from "../runtime/objects.ts";
-import type { Problem, Summary } from "./conditions.ts";
+import type { Problem, Summary } from "./conditions/conditions.ts";
+import type { Reason } from "./conditions/reasons.ts";
 import type { EtcdRoleSpec, EtcdUserSpec, UserAuthentication } from "./generated/spec.ts";
 import type { EtcdRoleStatus, EtcdUserStatus } from "./generated/status.ts";
-import type { Reason } from "./reasons.ts";
 
 export type AuthProblem = Problem<Reason<"cluster", "status.auth">>;
 

@@ -3,8 +3,9 @@
  * limits those authors, and not the namespaces that the operator watches. See
  * src/operator/DESIGN.md#untrusted-namespaces.
  */
+
+import { explainStop } from "./conditions/remedy.ts";
 import type { IssuerRef } from "./generated/spec.ts";
-import { explainStop } from "./remedy.ts";
 
 /** Where this is undefined, everything is allowed. */
 export interface Confinement {

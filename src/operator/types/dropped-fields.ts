@@ -6,10 +6,10 @@
 import type { ArchiveTarget } from "../../backup/index.ts";
 import { jsonFields } from "../../lib/text/json-fields.ts";
 import type { KubeObject } from "../runtime/objects.ts";
-import { annotationTargeted, hasTarget } from "./archive.ts";
-import { annotationEncrypted, type EtcdBackupSchedule } from "./backup.ts";
-import { conditionOf } from "./conditions.ts";
-import { advise, explain } from "./remedy.ts";
+import { annotationTargeted, hasTarget } from "./backup/archive.ts";
+import { annotationEncrypted, type EtcdBackupSchedule } from "./backup/backup.ts";
+import { conditionOf } from "./conditions/conditions.ts";
+import { advise, explain } from "./conditions/remedy.ts";
 
 interface NewerField {
   /** The first version whose CRDs have the field. */

@@ -9,9 +9,9 @@ import type {
   PassedVerification,
   ReachedPoint,
 } from "../../../src/backup/index.ts";
-import type { Condition } from "../../../src/operator/types/conditions.ts";
-import type { ClusterProblem } from "../../../src/operator/types/problems.ts";
-import type { Reason } from "../../../src/operator/types/reasons.ts";
+import type { Condition } from "../../../src/operator/types/conditions/conditions.ts";
+import type { ClusterProblem } from "../../../src/operator/types/conditions/problems.ts";
+import type { Reason } from "../../../src/operator/types/conditions/reasons.ts";
 import type {
   ArchiveStatus,
   ClusterStandby,

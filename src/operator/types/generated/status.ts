@@ -8,9 +8,9 @@ import type {
   PassedVerification,
   ReachedPoint,
 } from "../../../backup/index.ts";
-import type { Condition } from "../conditions.ts";
-import type { ClusterProblem } from "../problems.ts";
-import type { Reason } from "../reasons.ts";
+import type { Condition } from "../conditions/conditions.ts";
+import type { ClusterProblem } from "../conditions/problems.ts";
+import type { Reason } from "../conditions/reasons.ts";
 import type { BackupOptions } from "../spec-parts.ts";
 import type {
   ArchiveStatus,

@@ -2,13 +2,13 @@
  * Decides whether a restore in place or a quorum recovery may start. The advice in status, the
  * operator and the plugin all use these functions, so that nothing is offered and then refused.
  */
-import { isStandby } from "./archive.ts";
+import { isStandby } from "../backup/archive.ts";
+import { isFinal } from "../backup/restore.ts";
+import { isHandingOver } from "../pair/handover.ts";
 import type { EtcdCluster } from "./cluster.ts";
 import { isHibernatedOrWaking } from "./cluster.ts";
-import { isHandingOver } from "./handover.ts";
 import { isImporting } from "./import.ts";
 import { lifeOf } from "./life.ts";
-import { isFinal } from "./restore.ts";
 
 /**
  * Whether a restore or a recovery is under way. One in phase Growing does not count: clients

@@ -11,8 +11,8 @@ import type {
   Manifest,
   NewestEpoch,
   ReachedPoint,
-} from "../../backup/index.ts";
-import { hasReason } from "./reasons.ts";
+} from "../../../backup/index.ts";
+import { hasReason } from "../conditions/reasons.ts";
 
 type Reporting = { readonly report?: JobReport | undefined } | undefined;
 

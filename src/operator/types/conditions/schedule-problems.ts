@@ -1,5 +1,5 @@
 /** The conditions of a schedule that need attention. */
-import type { EtcdBackupSchedule } from "./backup.ts";
+import type { EtcdBackupSchedule } from "../backup/backup.ts";
 import type { Condition } from "./conditions.ts";
 import { hasReason } from "./reasons.ts";
 

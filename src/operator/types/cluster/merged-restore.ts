@@ -6,7 +6,7 @@
  * `source.scheduleRef`. See src/operator/cluster/plan/recovery/DESIGN.md#merged-restores.
  */
 
-import type { BootstrapRestore } from "./generated/spec.ts";
+import type { BootstrapRestore } from "../generated/spec.ts";
 
 /** The fields that have no effect, because `standby` or a location takes precedence. */
 export function overruledFields({ source, standby, ifNoBackup }: BootstrapRestore): string[] {

@@ -5,11 +5,11 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { BackupDestination } from "../../backup/index.ts";
-import type { KubeObject } from "../runtime/objects.ts";
-import type { EtcdBackupScheduleSpec, EtcdBackupSpec } from "./generated/spec.ts";
-import type { EtcdBackupScheduleStatus, EtcdBackupStatus } from "./generated/status.ts";
-import type { BackupOptions } from "./spec-parts.ts";
+import type { BackupDestination } from "../../../backup/index.ts";
+import type { KubeObject } from "../../runtime/objects.ts";
+import type { EtcdBackupScheduleSpec, EtcdBackupSpec } from "../generated/spec.ts";
+import type { EtcdBackupScheduleStatus, EtcdBackupStatus } from "../generated/status.ts";
+import type { BackupOptions } from "../spec-parts.ts";
 
 export type { BackupDestination };
 

@@ -1,8 +1,8 @@
 /** The EtcdRestore resource. */
 
-import type { KubeObject } from "../runtime/objects.ts";
-import type { EtcdRestoreSpec } from "./generated/spec.ts";
-import type { EtcdRestoreStatus } from "./generated/status.ts";
+import type { KubeObject } from "../../runtime/objects.ts";
+import type { EtcdRestoreSpec } from "../generated/spec.ts";
+import type { EtcdRestoreStatus } from "../generated/status.ts";
 
 export type EtcdRestore = KubeObject<EtcdRestoreSpec, EtcdRestoreStatus> & {
   readonly spec: EtcdRestoreSpec;

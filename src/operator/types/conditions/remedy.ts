@@ -1,5 +1,5 @@
 /** What a person can do about a problem, as a value. See src/operator/cluster/plan/DESIGN.md#remedies. */
-import { shellWord } from "../../lib/text/printable.ts";
+import { shellWord } from "../../../lib/text/printable.ts";
 
 /** A repair that the user makes outside Quoin's resources. */
 export type RepairName =

@@ -1,7 +1,7 @@
 /** The EtcdCluster resource. */
-import type { KubeObject } from "../runtime/objects.ts";
-import type { EtcdClusterSpec } from "./generated/spec.ts";
-import type { EtcdClusterStatus, MemberStatus } from "./generated/status.ts";
+import type { KubeObject } from "../../runtime/objects.ts";
+import type { EtcdClusterSpec } from "../generated/spec.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../generated/status.ts";
 
 export const apiGroup = "quoin.dev";
 export const apiVersion = "quoin.dev/v1alpha1";

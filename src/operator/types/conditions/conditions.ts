@@ -1,5 +1,5 @@
 /** Conditions of all resources, and the three that kstatus reads (Helm, Flux, `kubectl wait`). */
-import type { KubeObject } from "../runtime/objects.ts";
+import type { KubeObject } from "../../runtime/objects.ts";
 import type { Reason, ReasonOwner, ReasonPlace } from "./reasons.ts";
 import type { Advice } from "./remedy.ts";
 

@@ -5,7 +5,7 @@
  * In mode Join, Quoin's new members join the Raft group of the old etcd members, and then replace
  * them one by one. In mode Snapshot, a new cluster starts from a snapshot of the old one.
  */
-import type { ImportStatus } from "./generated/status.ts";
+import type { ImportStatus } from "../generated/status.ts";
 
 export type Selector = Readonly<Record<string, string>>;
 

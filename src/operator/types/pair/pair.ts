@@ -3,11 +3,11 @@
  * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  */
 
-import type { KubeObject } from "../runtime/objects.ts";
-import type { PairSpec } from "./generated/spec.ts";
-import type { ClusterHandover } from "./generated/status.ts";
-import { lifeOf } from "./life.ts";
-import { editRemedy, type Remedy } from "./remedy.ts";
+import type { KubeObject } from "../../runtime/objects.ts";
+import { lifeOf } from "../cluster/life.ts";
+import { editRemedy, type Remedy } from "../conditions/remedy.ts";
+import type { PairSpec } from "../generated/spec.ts";
+import type { ClusterHandover } from "../generated/status.ts";
 
 /**
  * What a consent can allow.

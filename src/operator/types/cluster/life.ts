@@ -4,7 +4,7 @@
  * src/operator/cluster/DESIGN.md#states.
  */
 
-import type { EtcdClusterStatus } from "./generated/status.ts";
+import type { EtcdClusterStatus } from "../generated/status.ts";
 
 /**
  * The first member is getting its data, and no client depends on it yet. A standby stays in this

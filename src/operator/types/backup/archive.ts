@@ -2,9 +2,9 @@
  * Helpers for restores from the archive, which is a cluster's log as continuous backup stores it
  * (docs/concepts.md#the-archive).
  */
-import type { ArchiveTarget, ReachedPoint } from "../../backup/index.ts";
-import type { EtcdCluster } from "./cluster.ts";
-import { hasOwnData, lifeOf } from "./life.ts";
+import type { ArchiveTarget, ReachedPoint } from "../../../backup/index.ts";
+import type { EtcdCluster } from "../cluster/cluster.ts";
+import { hasOwnData, lifeOf } from "../cluster/life.ts";
 
 /**
  * Whether the cluster is a standby, or will be one once its pod runs. A side of a pair has no

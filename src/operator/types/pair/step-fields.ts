@@ -6,7 +6,7 @@
  * starts a standby. Scripts and older plugins still set those. See
  * src/operator/cluster/plan/pair/DESIGN.md#pairs.
  */
-import type { EtcdCluster } from "./cluster.ts";
+import type { EtcdCluster } from "../cluster/cluster.ts";
 
 /** `standby.promote`, unless it is left over from before this side became a standby. */
 export const effectivePromote = ({ spec, status }: EtcdCluster): string | undefined =>

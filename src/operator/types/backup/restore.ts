@@ -2,7 +2,7 @@
  * The phases of restores and recoveries, and the record of past restores.
  * Terms: src/operator/DESIGN.md#terms
  */
-import type { PastRestore, PhaseTime, RestorePhase, Transition } from "./generated/status.ts";
+import type { PastRestore, PhaseTime, RestorePhase, Transition } from "../generated/status.ts";
 
 const finalPhases: readonly RestorePhase[] = ["Completed", "Failed", "Rejected"];
 

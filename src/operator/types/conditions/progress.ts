@@ -1,7 +1,7 @@
 /** How far a backup, a restore or a joining member is. */
 
-import { binarySize } from "../../lib/text/sizes.ts";
-import type { WorkProgress } from "./generated/status.ts";
+import { binarySize } from "../../../lib/text/sizes.ts";
+import type { WorkProgress } from "../generated/status.ts";
 
 /**
  * The operator reports work that has not advanced for this long. Callers scale the time with the

@@ -2,7 +2,7 @@
  * Reads the fields of an EtcdCluster for a switchover. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  */
-import type { ClusterHandover, Demotion } from "./generated/status.ts";
+import type { ClusterHandover, Demotion } from "../generated/status.ts";
 
 type WithHandover =
   | { readonly status?: { readonly handover?: ClusterHandover; readonly demotion?: Demotion } }

@@ -1,6 +1,6 @@
 /** Requested restarts and leader changes of an EtcdCluster, and the days of its maintenance windows. */
-import type { MemberRequest } from "./generated/spec.ts";
-import type { RestartStatus } from "./generated/status.ts";
+import type { MemberRequest } from "../generated/spec.ts";
+import type { RestartStatus } from "../generated/status.ts";
 
 /** The last request that the operator has taken, and its outcome. */
 export type RequestStatus = Omit<RestartStatus, "podUIDs">;

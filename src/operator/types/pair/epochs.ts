@@ -4,11 +4,11 @@
  * A side's archiver reports the newest epoch in the storage that both share. See
  * src/operator/cluster/plan/pair/DESIGN.md#claims.
  */
-import { type NewestEpoch, type Successor, storageOf } from "../../backup/index.ts";
-import type { EtcdBackupSchedule } from "./backup.ts";
-import type { EtcdCluster } from "./cluster.ts";
+import { type NewestEpoch, type Successor, storageOf } from "../../../backup/index.ts";
+import type { EtcdBackupSchedule } from "../backup/backup.ts";
+import type { EtcdCluster } from "../cluster/cluster.ts";
+import { epochOf, lifeOf } from "../cluster/life.ts";
 import { isHandedOver, isHandingOver } from "./handover.ts";
-import { epochOf, lifeOf } from "./life.ts";
 import { otherSideOf } from "./pair.ts";
 
 /**
