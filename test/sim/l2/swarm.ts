@@ -178,14 +178,18 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     safetyEvents: Math.max(safetyEvents, 40_000),
     leaseCheckpoints: { seconds: random.pick([1, 2]) },
   }),
-  limits: (_, random) => ({
-    keptLogBytes: random.pick([1, 5_000, 100_000]),
-    writeBehind: {
+  limits: ({ engineUs }, random) => {
+    const keptLogBytes = random.pick([1, 5_000, 100_000]);
+    const writeBehind = {
       dirtyBytesMax: random.pick([1, 1_000, 50_000]),
       batchBytes: random.pick([1, 1_000, 50_000]),
       lingerMs: random.pick([1, 10, 200]),
-    },
-  }),
+    };
+    // With a tiny limit, each entry gets its own write. The clients would saturate the slowest engine
+    // on every member, and a follower that is behind could never be faster than its leader.
+    const isTiny = Math.min(writeBehind.dirtyBytesMax, writeBehind.batchBytes) === 1;
+    return { keptLogBytes, writeBehind, engineUs: isTiny ? Math.min(engineUs, 1_000) : engineUs };
+  },
 };
 
 const fallingBehind = {
