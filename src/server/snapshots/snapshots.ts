@@ -105,9 +105,9 @@ export class Snapshots {
   #markerAt: number;
   /**
    * The log is kept from this index on. It is below the marker while followers or archivers need
-   * the entries.
+   * the entries. It begins at 0, so the first tick deletes what an earlier process kept for followers.
    */
-  #releasedAt: number;
+  #releasedAt = 0;
   /** The fewest segments since the end of the last cut. Segments found at the start count as new. */
   #segmentsKept = 1;
   #receiving = false;
@@ -126,7 +126,6 @@ export class Snapshots {
     this.#cutAt = options.base;
     this.#markerAt = options.base;
     this.#engineDir = options.engineDir;
-    this.#releasedAt = Math.min(options.base, options.holds.floor());
     this.sender = new OutgoingSnapshots({
       ...options,
       engineDir: () => this.#engineDir,
@@ -253,7 +252,6 @@ export class Snapshots {
     return Math.min(this.#markerAt, needed);
   }
 
-  /** Also deletes the recent log of an earlier process, which lies below `#releasedAt` from the start. */
   async #release(): Promise<void> {
     this.#releasedAt = Math.max(this.#releasedAt, this.#releasable());
     await this.#deps.wal.releaseTo(index(this.#releasedAt));
