@@ -86,7 +86,7 @@ const figureOf =
 async function warmUp({ seconds, measure }: Stage, rate: number): Promise<number> {
   const lacking = warmWrites - rate * seconds;
   if (lacking > 0) await measure(paced(warmUpRate), Math.ceil(lacking / warmUpRate), 0);
-  // When its load falls, Quoin collects garbage for up to 40 s (src/assembly/memory-return.ts).
+  // When its load falls, Quoin collects garbage for up to 40 s (src/assembly/memory/memory-return.ts).
   return rate < warmUpRate ? (3 * seconds) / 4 : seconds / 20;
 }
 

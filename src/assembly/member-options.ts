@@ -6,7 +6,7 @@ import type { MemberUrl, UrlsMap } from "../core/membership/index.ts";
 import { clusterId } from "../core/types.ts";
 import { type ServerConfig, verifyBootstrap, verifyJoin } from "../server/config/index.ts";
 import type { MemberOptions } from "../server/index.ts";
-import { isSamePeer } from "./peer-urls.ts";
+import { isSamePeer } from "./network/peer-urls.ts";
 
 /** etcd's default quota. */
 const defaultQuotaBytes = 2 * 1024 ** 3;

@@ -2,10 +2,10 @@
 
 import { createClock, createLogger } from "../io/index.ts";
 import { runProxy } from "../proxy/index.ts";
-import { clientLimits } from "./client-limits.ts";
 import { containerLimit } from "./member-options.ts";
-import { endBy, handleSignals, type StopSignal } from "./signals.ts";
-import { openNotifier } from "./systemd.ts";
+import { clientLimits } from "./network/client-limits.ts";
+import { endBy, handleSignals, type StopSignal } from "./process/signals.ts";
+import { openNotifier } from "./process/systemd.ts";
 
 export function main(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const clock = createClock();

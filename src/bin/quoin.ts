@@ -3,7 +3,7 @@
 
 import { enableCompileCache } from "node:module";
 import { basename, dirname, join } from "node:path";
-import { exitDespiteLookups } from "../assembly/exit.ts";
+import { exitDespiteLookups } from "../assembly/process/exit.ts";
 import type { Command, Program } from "../cli/index.ts";
 import { oldLibraryText } from "../lib/old-library.ts";
 import { quoinVersion } from "../lib/version.ts";

@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../ports/index.ts";
 import { gunzip, type ReadFailure } from "./message-reader.ts";
-import { Budget } from "./server/budget.ts";
+import { Budget } from "./server/limits/budget.ts";
 import { Status } from "./status.ts";
 import type { MessageBytes } from "./types.ts";
 

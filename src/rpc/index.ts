@@ -9,13 +9,19 @@ export { LentMessage } from "./http2/frame-writer.ts";
 export { Dispatcher } from "./relay/dispatcher.ts";
 export { Forwarder } from "./relay/forwarder.ts";
 export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
-export type { RpcLimits } from "./server/limits.ts";
-export { defaultLimits } from "./server/limits.ts";
-export { parseTimeout } from "./server/request-head.ts";
-export { freeAnswerBytes, largeAnswerBytes, Place, Room, type SendReceipt } from "./server/room.ts";
+export { parseTimeout } from "./server/frames/request-head.ts";
+export type { RpcLimits } from "./server/limits/limits.ts";
+export { defaultLimits } from "./server/limits/limits.ts";
+export {
+  freeAnswerBytes,
+  largeAnswerBytes,
+  Place,
+  Room,
+  type SendReceipt,
+} from "./server/limits/room.ts";
+export { createUsageTable, Share } from "./server/limits/share.ts";
 export type { SparedCalls } from "./server/server.ts";
 export { RpcServer } from "./server/server.ts";
-export { createUsageTable, Share } from "./server/share.ts";
 export { addStats } from "./server/stats.ts";
 export { Status, type StatusCode, statusNames } from "./status.ts";
 export type {

@@ -2,9 +2,9 @@
 import type * as net from "node:net";
 import type * as tls from "node:tls";
 import type { Clock, Logger } from "../ports/index.ts";
-import type { RpcLimits } from "./server/limits.ts";
-import type { Room, SendReceipt } from "./server/room.ts";
-import type { Share } from "./server/share.ts";
+import type { RpcLimits } from "./server/limits/limits.ts";
+import type { Room, SendReceipt } from "./server/limits/room.ts";
+import type { Share } from "./server/limits/share.ts";
 import type { StatusCode } from "./status.ts";
 
 /** A message as one buffer, or as parts that are sent in order without being joined. */

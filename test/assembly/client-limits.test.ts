@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clientLimits } from "../../src/assembly/client-limits.ts";
+import { clientLimits } from "../../src/assembly/network/client-limits.ts";
 
 const flags = {
   maxRequestBytes: 1 << 20,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finishRequests } from "../../src/assembly/finish-requests.ts";
+import { finishRequests } from "../../src/assembly/process/finish-requests.ts";
 
 interface Story {
   readonly requestTimeoutMs?: number;

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadKoffi } from "../../src/assembly/koffi.ts";
-import { ReuseSchedule, reuseLargeBlocks, setReuse } from "../../src/assembly/large-blocks.ts";
+import {
+  ReuseSchedule,
+  reuseLargeBlocks,
+  setReuse,
+} from "../../src/assembly/memory/large-blocks.ts";
 
 const mib = 1 << 20;
 

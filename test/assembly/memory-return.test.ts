@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadKoffi } from "../../src/assembly/koffi.ts";
-import { loadTrim, ReturnSchedule } from "../../src/assembly/memory-return.ts";
+import { loadTrim, ReturnSchedule } from "../../src/assembly/memory/memory-return.ts";
 
 const mib = 1 << 20;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import dns from "node:dns/promises";
 import { mock, test } from "node:test";
-import { listedPeerUrls } from "../../src/assembly/peer-urls.ts";
+import { listedPeerUrls } from "../../src/assembly/network/peer-urls.ts";
 
 const hosts: Record<string, string> = {
   a: "10.0.0.1",

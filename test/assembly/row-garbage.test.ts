@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { GCProfiler } from "node:v8";
-import { rowGarbageCounter } from "../../src/assembly/row-garbage.ts";
+import { rowGarbageCounter } from "../../src/assembly/memory/row-garbage.ts";
 import { openRocksEngine } from "../../src/storage/backend/index.ts";
 
 test("rowGarbageCounter collects after many buffers, and leaves no global `gc`", () => {

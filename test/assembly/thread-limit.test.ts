@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { threadShortage } from "../../src/assembly/thread-limit.ts";
+import { threadShortage } from "../../src/assembly/process/thread-limit.ts";
 
 // With the engine's threads, a member then needs 35.
 process.env["UV_THREADPOOL_SIZE"] = "32";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-const flagsUrl = new URL("../../src/assembly/v8-flags.ts", import.meta.url).href;
+const flagsUrl = new URL("../../src/assembly/memory/v8-flags.ts", import.meta.url).href;
 const collectorUrl = new URL("../../src/collector/index.ts", import.meta.url).href;
 
 /** Lets rows survive collections, and then asks V8 in which generation it makes the next row. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { CollectionCost } from "../../src/assembly/young-generation.ts";
+import { CollectionCost } from "../../src/assembly/memory/young-generation.ts";
 
-const url = new URL("../../src/assembly/young-generation.ts", import.meta.url).href;
+const url = new URL("../../src/assembly/memory/young-generation.ts", import.meta.url).href;
 
 test("collections cost much only while they take more than their share for a while", () => {
   const cost = new CollectionCost();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { createSecureContext } from "node:tls";
 import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
-import { localAddress } from "../../src/assembly/local-address.ts";
+import { localAddress } from "../../src/assembly/network/local-address.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { askPeer } from "../../src/peer/index.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { LoopDisk, obstacle } from "../../rigs/loop-disk.ts";
-import { ReserveFile } from "../../src/assembly/space-reserve.ts";
+import { ReserveFile } from "../../src/assembly/disk/space-reserve.ts";
 import type { Logger } from "../../src/ports/index.ts";
 
 const mib = 2 ** 20;

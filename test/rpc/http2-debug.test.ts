@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openHttp2Debug } from "../../src/assembly/http2-debug.ts";
+import { openHttp2Debug } from "../../src/assembly/network/http2-debug.ts";
 import { grpcClient, start } from "./fixture.ts";
 
 test("openHttp2Debug() is silent unless GODEBUG asks for header fields", () => {

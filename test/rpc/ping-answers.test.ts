@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PingAnswers } from "../../src/rpc/server/ping-answers.ts";
+import { PingAnswers } from "../../src/rpc/server/frames/ping-answers.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
 import { frame, RawClient, start } from "./fixture.ts";
 

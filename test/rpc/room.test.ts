@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seededRandom } from "../../rigs/random.ts";
 import { Place, Room } from "../../src/rpc/index.ts";
-import { largeAnswerBytes, slowStallMs, stallMs } from "../../src/rpc/server/room.ts";
+import { largeAnswerBytes, slowStallMs, stallMs } from "../../src/rpc/server/limits/room.ts";
 import { ManualClock } from "../operator/manual-clock.ts";
 
 const KiB = 1024;

@@ -1,6 +1,6 @@
 // The launcher of the bundled etcdctl. It is built as CommonJS, which starts faster than an ES module.
 
-import { exitDespiteLookups } from "../../src/assembly/exit.ts";
+import { exitDespiteLookups } from "../../src/assembly/process/exit.ts";
 import { keepHangupIgnored } from "../../src/bin/hangup.ts";
 import { loadEtcdctl } from "./program.ts";
 

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { type DataDirPorts, readDataDir, snapDirOf } from "../../server/index.ts";
 import { Backend, openRocksEngine } from "../../storage/backend/index.ts";
 import { findEngineDir } from "../../storage/snapshot/index.ts";
-import { exitDespite } from "../engines.ts";
-import { fileLocks } from "../file-lock.ts";
+import { exitDespite } from "../disk/engines.ts";
+import { fileLocks } from "../disk/file-lock.ts";
 
 /** Frees the space of compacted revisions in the folder of a stopped member. */
 export async function defragDataDir(dataDir: string, ports: DataDirPorts): Promise<void> {

@@ -13,7 +13,7 @@ import {
   snapshotStatus,
   withUnpacked,
 } from "../../storage/snapshot/index.ts";
-import { listedPeerUrls } from "../peer-urls.ts";
+import { listedPeerUrls } from "../network/peer-urls.ts";
 
 export function snapshotFileWork(): SnapshotFileWork {
   const disk = createDisk();

@@ -15,10 +15,10 @@ import { checkConversion, forceNew, initDataDir, inspectDataDir } from "../../se
 import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
-import { refuseCopiedSnapshot } from "../copied-snapshot.ts";
-import { fileLocks } from "../file-lock.ts";
-import { listedPeerUrls } from "../peer-urls.ts";
-import { readMemberTls, readServerConfig, tryMemberTls } from "../tls-trial.ts";
+import { refuseCopiedSnapshot } from "../disk/copied-snapshot.ts";
+import { fileLocks } from "../disk/file-lock.ts";
+import { listedPeerUrls } from "../network/peer-urls.ts";
+import { readMemberTls, readServerConfig, tryMemberTls } from "../network/tls-trial.ts";
 import { defragDataDir } from "./defrag.ts";
 import { readingSnapshot, snapshotFileWork } from "./snapshot-work.ts";
 

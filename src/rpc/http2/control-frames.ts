@@ -1,5 +1,5 @@
 /** Builds connection-level frames: SETTINGS, PING and GOAWAY. */
-import type { RpcLimits } from "../server/limits.ts";
+import type { RpcLimits } from "../server/limits/limits.ts";
 import {
   type ErrorCode,
   FrameType,

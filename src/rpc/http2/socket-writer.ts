@@ -1,7 +1,7 @@
 /** Writes to a socket and tracks its backpressure. */
 import type * as net from "node:net";
 import type { Clock } from "../../ports/index.ts";
-import type { Account } from "../server/account.ts";
+import type { Account } from "../server/limits/account.ts";
 import type { LentMessage } from "./frame-writer.ts";
 
 const batchBytesMin = 64 * 1024;

@@ -1,5 +1,5 @@
 /** The records that a client thread and the main thread exchange. */
-import type { RpcLimits } from "../server/limits.ts";
+import type { RpcLimits } from "../server/limits/limits.ts";
 import type { CancelReason, Method } from "../types.ts";
 
 /** From a client thread. `id` names a call, unless it says otherwise. */

@@ -4,11 +4,11 @@ import { AssertionError } from "../../lib/assert.ts";
 import { messageOf, stackOf } from "../../lib/caught.ts";
 import type { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { type Ledger, tooLargeText } from "../server/account.ts";
 import { detached } from "../server/inbox.ts";
-import type { Room, SendReceipt } from "../server/room.ts";
+import { type Ledger, tooLargeText } from "../server/limits/account.ts";
+import type { Room, SendReceipt } from "../server/limits/room.ts";
+import type { SharedLimits } from "../server/limits/share.ts";
 import { queuedLength } from "../server/send-queue.ts";
-import type { SharedLimits } from "../server/share.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {
   CancelReason,

@@ -15,11 +15,11 @@ import type {
   StreamCall,
   UnaryCall,
 } from "../types.ts";
-import { type Account, tooLargeText } from "./account.ts";
+import type { RequestHead } from "./frames/request-head.ts";
 import { Inbox } from "./inbox.ts";
+import { type Account, tooLargeText } from "./limits/account.ts";
+import type { Room, SendReceipt } from "./limits/room.ts";
 import type { MethodEntry } from "./method-table.ts";
-import type { RequestHead } from "./request-head.ts";
-import type { Room, SendReceipt } from "./room.ts";
 import { queuedLength, SendQueue } from "./send-queue.ts";
 import type { WheelEntry } from "./timer-wheel.ts";
 

@@ -9,12 +9,14 @@ import { FrameWriter } from "../http2/frame-writer.ts";
 import { ErrorCode } from "../http2/wire.ts";
 import type { StatusCode } from "../status.ts";
 import type { ListenOptions, PageRequest, RpcServerOptions, ServerStats } from "../types.ts";
-import type { Ledger } from "./account.ts";
 import type { ServerCall } from "./call.ts";
 import { ClientVersions } from "./client-versions.ts";
 import { Connection } from "./connection.ts";
-import type { RpcLimits } from "./limits.ts";
-import { defaultLimits } from "./limits.ts";
+import type { Ledger } from "./limits/account.ts";
+import type { RpcLimits } from "./limits/limits.ts";
+import { defaultLimits } from "./limits/limits.ts";
+import { Room } from "./limits/room.ts";
+import type { Share } from "./limits/share.ts";
 import { ServerListener } from "./listener.ts";
 import {
   buildMethodTable,
@@ -22,8 +24,6 @@ import {
   methodEntry,
   unknownMethodEntry,
 } from "./method-table.ts";
-import { Room } from "./room.ts";
-import type { Share } from "./share.ts";
 import { sniff } from "./sniff.ts";
 import { TimerWheel } from "./timer-wheel.ts";
 

@@ -10,7 +10,7 @@ import { after, test } from "node:test";
 import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
 import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd } from "../../../rigs/members/member.ts";
-import { openTls } from "../../../src/assembly/tls.ts";
+import { openTls } from "../../../src/assembly/network/tls.ts";
 import { parseServerConfig } from "../../../src/server/config/index.ts";
 import { recordingLogger } from "../../tls/rig.ts";
 

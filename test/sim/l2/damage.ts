@@ -166,7 +166,7 @@ function catchesUp({ witness }: World2, hosts: readonly Host[], entries: number)
 async function restart(w: World2, wait: Wait, host: Host): Promise<Error | undefined> {
   let refusal: Error | undefined;
   host.onRefusal = (error) => {
-    // After such an error, the real program makes its next start check every row (src/assembly/engines.ts).
+    // After such an error, the real program makes its next start check every row (src/assembly/disk/engines.ts).
     const isFoundLate = host.member !== undefined && suggestsEngineDamage(error);
     refusal ??= isFoundLate ? new BootError("corrupt", error.message) : error;
     host.crash(`refuses: ${error.message}`, false);

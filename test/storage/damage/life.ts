@@ -1,7 +1,7 @@
 // One start of a member in this process, with the real program's boot and engines.
 
-import { Engines } from "../../../src/assembly/engines.ts";
-import { ReserveFile } from "../../../src/assembly/space-reserve.ts";
+import { Engines } from "../../../src/assembly/disk/engines.ts";
+import { ReserveFile } from "../../../src/assembly/disk/space-reserve.ts";
 import { createDisk, HeldFolders } from "../../../src/io/index.ts";
 import type { Engine, File } from "../../../src/ports/index.ts";
 import { BootError, boot, Member, type MemberOptions } from "../../../src/server/index.ts";

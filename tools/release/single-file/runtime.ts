@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { getRawAsset } from "node:sea";
-import { exitDespiteLookups } from "../../../src/assembly/exit.ts";
+import { exitDespiteLookups } from "../../../src/assembly/process/exit.ts";
 import { keepHangupIgnored } from "../../../src/bin/hangup.ts";
 
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;

@@ -1,0 +1,50 @@
+/**
+ * Handles a client's protocol errors and unproductive frames. Each method returns whether the
+ * connection stays open.
+ */
+
+import { ErrorCode } from "../../http2/wire.ts";
+import { Budget } from "../limits/budget.ts";
+import type { FrameTarget } from "./frame-target.ts";
+
+/**
+ * The rate limit in src/rpc/DESIGN.md#unproductive-frames. Our own resets count too, because a
+ * client can provoke them.
+ */
+const nuisanceBurst = 5000;
+const nuisancePerSecond = 500;
+
+export class Faults {
+  readonly #connection: FrameTarget;
+  readonly #nuisances = new Budget(nuisanceBurst, nuisancePerSecond);
+
+  constructor(connection: FrameTarget) {
+    this.#connection = connection;
+  }
+
+  /** Ends the connection with GOAWAY. */
+  fatal(code: ErrorCode, message: string): false {
+    this.#connection.fatal(code, message);
+    return false;
+  }
+
+  protocol(message: string): false {
+    return this.fatal(ErrorCode.protocolError, message);
+  }
+
+  size(frame: string): false {
+    return this.fatal(ErrorCode.frameSizeError, `${frame} of a wrong size`);
+  }
+
+  /** Ends a stream with RST_STREAM. */
+  reset(id: number, code: ErrorCode): boolean {
+    this.#connection.resetStream(id, code);
+    return this.nuisance();
+  }
+
+  /** Counts `weight` unproductive frames. */
+  nuisance(weight = 1): boolean {
+    if (this.#nuisances.take(this.#connection.nowMs, weight)) return true;
+    return this.fatal(ErrorCode.enhanceYourCalm, "too many frames that do nothing");
+  }
+}
