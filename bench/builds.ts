@@ -14,9 +14,10 @@ export const buildOptions = {
   checkout: { type: "string", multiple: true },
 } as const;
 
-interface Others {
+interface BuildFlags {
   readonly commit?: readonly string[];
   readonly checkout?: readonly string[];
+  readonly docs?: boolean;
 }
 
 /** The commit uses this checkout's dependencies. */
@@ -38,9 +39,11 @@ function checkedFolder(checkout: string): string {
 
 /** The server of this checkout, and then those of the others. Their files are removed with the stack. */
 export async function buildServers(
-  { commit = [], checkout = [] }: Others,
+  { commit = [], checkout = [], docs }: BuildFlags,
   stack: AsyncDisposableStack,
 ): Promise<[Program, ...Program[]]> {
+  if (docs && commit.length + checkout.length > 0)
+    refuse("--docs records only this checkout; run it without --commit and --checkout");
   const others = new Map([
     ...commit.map((name) => [name, unpackCommit(name, temporaryFolder(stack))] as const),
     ...checkout.map(checkedFolder).map((folder) => [folder, folder] as const),

@@ -42,11 +42,13 @@ function cellsOf(c: Comparison): string[] {
   ];
 }
 
-export function ratesTable(run: Run, rows: readonly Row[]): string {
-  const { machine, versions } = run.about;
+/** Leaves out the further builds, which a run that `--from` records may have. */
+export function ratesTable({ about, samples }: Run, rows: readonly Row[]): string {
+  const run = { about, samples: samples.filter(({ program }) => ["A", "B"].includes(program)) };
+  const { machine, versions } = about;
   const all = compare(run, rows).toSorted((x, y) => y.members - x.members);
   const lines = all.map((c) => [c.name, `${c.members}`, ...cellsOf(c)]);
-  const setup = `${machine}; ${versions.join("; ")}; ${windowsText(run.about)}.`;
+  const setup = `${machine}; ${versions.join("; ")}; ${windowsText(about)}.`;
   return [
     table(["workload", "members", ...columns], lines),
     `${setup} ${stolenText(run)}`.trimEnd(),

@@ -108,7 +108,6 @@ function slowerTable(figures: Figures, snapshots: readonly string[]): string {
     timed(
       name,
       figures("heavy", [name], "the operation")
-        .slice(0, 2)
         .toReversed()
         .map((ms) => ms / 1000),
     );

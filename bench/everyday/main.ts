@@ -23,7 +23,7 @@ import {
 } from "../processes.ts";
 import { record } from "../summary.ts";
 import { measureWindow } from "../window.ts";
-import { everydayTable, type Sample } from "./report.ts";
+import { everydayTable, everydayVerdicts, type Sample } from "./report.ts";
 import { fullSeconds, type Scene, type Stage, scenes } from "./scenes.ts";
 
 const { values } = parseFlags({
@@ -98,13 +98,11 @@ for (const scene of chosen) {
     }
   }
 }
+const otherNames = others.map(({ name }) => name);
 const text = [
-  everydayTable(
-    samples,
-    others.map(({ name }) => name),
-  ),
+  everydayTable(samples, otherNames),
   `${setup} Stolen CPU time: at most ${(100 * stolenShareMax).toFixed(1)} % of a window.`,
   ...failures,
 ].join("\n\n");
-console.log(text);
+console.log(`${text}\n\n${everydayVerdicts(samples, otherNames).join("\n")}`);
 if (values.docs) record({ everyday: text });

@@ -10,35 +10,50 @@ export interface Sample extends Figure {
 
 const text = (value: number): string => (Number.isNaN(value) ? "-" : rounded(value));
 
-function judge(
-  { value, timesEtcd, growth }: Threshold,
-  [etcd = Number.NaN, quoin = Number.NaN, other]: readonly number[],
-): [threshold: string, verdict: string] {
-  const limit = Math.min(
-    value ?? Infinity,
-    timesEtcd === undefined ? Infinity : timesEtcd * etcd,
-    growth === undefined || other === undefined ? Infinity : other + growth,
-  );
-  if (limit === Infinity) return ["-", "-"];
-  const threshold = timesEtcd === undefined ? text(limit) : times(timesEtcd);
-  if (Number.isNaN(limit + quoin)) return [threshold, "failed"];
-  return [threshold, quoin <= limit ? "holds" : "falls short"];
+interface Line {
+  readonly title: string;
+  /** The mean of the rounds for etcd, this checkout, and each further build. */
+  readonly means: readonly number[];
+  readonly threshold: Threshold;
 }
 
-/** `others` names the further builds. A cell is the mean of the rounds. */
-export function everydayTable(samples: readonly Sample[], others: readonly string[]): string {
+function linesOf(samples: readonly Sample[], others: readonly string[]): Line[] {
   const groups = Map.groupBy(samples, ({ work, name }) => `${work}: ${name}`);
-  const lines = [...groups].map(([title, group]) => {
-    const values = ["etcd", "quoin", ...others].map((name) => {
+  return [...groups].map(([title, group]) => {
+    const means = ["etcd", "quoin", ...others].map((name) => {
       const rounds = group
         .filter(({ program }) => program === name)
         .flatMap(({ value }) => value ?? []);
       return rounds.length === 0 ? Number.NaN : mean(rounds);
     });
-    const ratios = values.slice(1).map((value) => times(value / values[0]!));
-    return [title, ...values.map(text), ...ratios, ...judge(group[0]!.threshold ?? {}, values)];
+    return { title, means, threshold: group[0]!.threshold ?? {} };
   });
+}
+
+/** `others` names the further builds. */
+export function everydayTable(samples: readonly Sample[], others: readonly string[]): string {
+  const lines = linesOf(samples, others).map(({ title, means }) => [
+    title,
+    ...means.map(text),
+    ...means.slice(1).map((value) => times(value / means[0]!)),
+  ]);
   const builds = ["Quoin", ...others];
-  const ratios = builds.map((name) => `${name} / etcd`);
-  return table(["work", "etcd", ...builds, ...ratios, "threshold", "verdict"], lines);
+  return table(["work", "etcd", ...builds, ...builds.map((name) => `${name} / etcd`)], lines);
+}
+
+/** For the terminal: a line for each figure that has a threshold. */
+export function everydayVerdicts(samples: readonly Sample[], others: readonly string[]): string[] {
+  return linesOf(samples, others).flatMap(({ title, means, threshold }) => {
+    const { value, timesEtcd, growth } = threshold;
+    const [etcd = Number.NaN, quoin = Number.NaN, other] = means;
+    const limit = Math.min(
+      value ?? Infinity,
+      timesEtcd === undefined ? Infinity : timesEtcd * etcd,
+      growth === undefined || other === undefined ? Infinity : other + growth,
+    );
+    if (limit === Infinity) return [];
+    const measured = `${title}: ${text(quoin)}, threshold ${text(limit)}`;
+    if (Number.isNaN(limit + quoin)) return `${measured}: failed`;
+    return `${measured}: ${quoin <= limit ? "holds" : "falls short"}`;
+  });
 }

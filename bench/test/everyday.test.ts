@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { everydayTable, type Sample } from "../everyday/report.ts";
+import { everydayTable, everydayVerdicts, type Sample } from "../everyday/report.ts";
 import { fullSeconds, type Stage, scenes, type Threshold } from "../everyday/scenes.ts";
-import { cellOf, linesOf, withPart } from "../markdown.ts";
+import { linesOf, withPart } from "../markdown.ts";
 import { fullSizes } from "../matrix.ts";
 import type { Measurement } from "../report.ts";
 import { summaryFiles } from "../summary.ts";
@@ -17,7 +17,7 @@ const samplesOf = (work: string, values: Values, threshold?: Threshold): Sample[
   values.map((value, i) => ({ program: programs[i]!, work, name: "CPU", value, threshold }));
 
 test("an everyday figure holds up to its lowest threshold, and never without a measurement", () => {
-  const cases: [Threshold, Values, string][] = [
+  const cases: [Threshold, Values, string | undefined][] = [
     [{ timesEtcd: 0.7 }, [100, 70], "holds"],
     [{ timesEtcd: 0.7 }, [100, 71, 1], "falls short"],
     [{ timesEtcd: 0.7 }, [undefined, 1], "failed"],
@@ -26,15 +26,22 @@ test("an everyday figure holds up to its lowest threshold, and never without a m
     [{ value: 256, growth: 30 }, [1, 130, 100], "holds"],
     [{ value: 256, growth: 30 }, [1, 131, 100], "falls short"],
     [{ value: 256, growth: 30 }, [1, 257, 250], "falls short"],
-    [{}, [1, 2], "-"],
+    [{}, [1, 2], undefined],
   ];
   for (const [threshold, values, verdict] of cases) {
-    const text = everydayTable(
+    const [line] = everydayVerdicts(
       samplesOf("idle", values, threshold),
       programs.slice(2, values.length),
     );
-    assert.equal(cellOf(text, ["idle: CPU"], "verdict"), verdict, text);
+    assert.equal(line?.split(": ").at(-1), verdict, line);
   }
+});
+
+test("the everyday table has the figures and their ratio, and no threshold", () => {
+  assert.deepEqual(linesOf(everydayTable(samplesOf("idle", [100, 71], { timesEtcd: 0.7 }), [])), [
+    ["work", "etcd", "Quoin", "Quoin / etcd"],
+    ["idle: CPU", "100", "71", "0.71x"],
+  ]);
 });
 
 test("a warm window follows 20,000 writes and a lead at its own rate, also in a short run", async () => {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { restoreReport } from "../backup-report.ts";
 import { chart } from "../chart.ts";
-import { partOf, withPart } from "../markdown.ts";
+import { linesOf, partOf, withPart } from "../markdown.ts";
 import { fullSizes, type Row, rows } from "../matrix.ts";
 import { ratesTable } from "../rates-table.ts";
 import {
@@ -146,6 +146,8 @@ test("cold windows and further builds stay out of a row's figures", () => {
       ["put (cold)", 1, "no aim"],
     ],
   );
+  const recorded = linesOf(ratesTable(run, [row("put")])).map(([name]) => name);
+  assert.deepEqual(recorded, ["workload", "put", "put (cold)"]);
 });
 
 test("one member can have an aim of its own, with a lower p99", () => {
@@ -206,6 +208,15 @@ test("the manual's tables and chart are made from bench/RESULTS.md", () => {
   }
 });
 
+test("no table of bench/RESULTS.md has another commit, a threshold or a verdict", () => {
+  const cells = linesOf(results).flat();
+  const foreign = /\b(?=\d*[a-f])[\da-f]{7,}\b|threshold|verdict/;
+  assert.deepEqual(
+    cells.filter((cell) => foreign.test(cell)),
+    [],
+  );
+});
+
 test("the README's figures are made from bench/RESULTS.md", () => {
   assert.equal(partOf(read("README.md"), "figures").trim(), headlineTable(results));
   const line = "| hung disk: leader | Go, all endpoints | 3 (1–4) / 71 (69–75) better |";
@@ -242,8 +253,8 @@ test("a new run's restore reaches the manual", () => {
   assert.match(files["docs/performance.md"] ?? "", /5,000 keys of 9 bytes.* \| 2.0 s \| 4.0 s \|/);
 });
 
-test("the manual takes no time of a heavy operation from a further build", () => {
-  const line = "| compaction of 800,000 rows | - | - | - | 2000 / 1000 / 9000 |";
+test("a new run's heavy operation reaches the manual, with etcd's time first", () => {
+  const line = "| compaction of 800,000 rows | - | - | - | 2000 / 1000 |";
   const files = summaryFiles(results.replace(/^\| compaction of 800,000 .*$/m, line));
   assert.match(files["docs/performance.md"] ?? "", /800,000 rows \| 1.0 s \| 2.0 s/);
 });
