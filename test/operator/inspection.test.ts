@@ -21,13 +21,16 @@ function pod(message: string | undefined): Pod {
 }
 
 const seen = (condition: string | undefined, ...pods: Pod[]) =>
-  observeInspections({ jobs: [job(condition)], pods }, 0).get("a-x");
+  observeInspections({ jobs: [job(condition)], pods }, "", 0).get("a-x");
 
 test("observeInspections() reads the report of the Job's pod", () => {
   const report = { lastLogTerm: 2, lastLogIndex: 9, revision: 5, clusterID: "c1", removed: false };
   assert.deepEqual(seen("Complete", pod(JSON.stringify(report))), {
+    name: "a-x-inspect",
     uid: "j1",
+    digest: "",
     state: "complete",
+    controlled: false,
     deleting: false,
     found: report,
   });

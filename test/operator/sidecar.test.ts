@@ -52,7 +52,7 @@ test("a Job's report is read from Quoin's container", () => {
   const labels = { "quoin.dev/component": "inspect-job", "quoin.dev/member": "x" };
   const found = JSON.stringify({ lastLogIndex: 9 });
   const inspected = { jobs: [job(labels)], pods: [pod(done(found), { running: {} }, labels)] };
-  assert.deepEqual(observeInspections(inspected, nowMs).get("x")?.found, { lastLogIndex: 9 });
+  assert.deepEqual(observeInspections(inspected, "", nowMs).get("x")?.found, { lastLogIndex: 9 });
 });
 
 test("a Job that a proxy keeps from ending says so, and what helps", () => {

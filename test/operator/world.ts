@@ -16,6 +16,7 @@ import {
   causeSick,
   componentInspect,
   hasTls,
+  inspectJobName,
   labelComponent,
   labelMember,
   labelToken,
@@ -26,6 +27,7 @@ import {
   quotaInArgs,
   recordedSecretVersions,
   type SecretVersions,
+  seedJobName,
   templateMemoryMiB,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Resolution } from "../../src/operator/cluster/observe/index.ts";
@@ -521,6 +523,7 @@ export class World {
       ...(job
         ? {
             job: {
+              name: seedJobName(name),
               uid: job.uid,
               digest: job.digest,
               state: job.done ? ("complete" as const) : ("running" as const),
@@ -533,7 +536,16 @@ export class World {
           }
         : {}),
       ...(inspection
-        ? { inspect: { ...inspection, deleting: false, ...this.#found(inspection.state, volume) } }
+        ? {
+            inspect: {
+              ...inspection,
+              name: inspectJobName(name),
+              digest: "",
+              controlled: true,
+              deleting: false,
+              ...this.#found(inspection.state, volume),
+            },
+          }
         : {}),
       ...(quorum && peer && isHeard ? { peer } : {}),
       ...(probe ? { probe } : {}),

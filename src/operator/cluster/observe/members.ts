@@ -139,7 +139,7 @@ function joinMembers(
     memberOf,
   );
   const jobs = byMember(objects.jobs.filter((it) => !isInspection(it)));
-  const inspections = observeInspections(objects, nowMs);
+  const inspections = observeInspections(objects, uid, nowMs);
   const peers = peersByMember(cluster, live);
   const maps = [volumes, sets, pods, jobs, inspections, peers];
   const names = new Set(maps.flatMap((map) => [...map.keys()]));

@@ -178,6 +178,7 @@ export interface ObservedPod {
 }
 
 export interface ObservedJob {
+  readonly name: string;
   readonly uid: string;
   readonly digest: string;
   readonly state: "running" | "complete" | "failed";
@@ -201,7 +202,6 @@ export interface ObservedJob {
 export interface ObservedStandaloneJob extends ObservedJob {
   /** A pod of it was admitted, and a node has accepted it. */
   readonly scheduled?: true;
-  readonly name: string;
   /** Time since its last run ended, or since it was created. */
   readonly idleMs: number;
   /** For a claim, while none of its pods has a node: how long it has waited for one, at least. */
@@ -209,11 +209,7 @@ export interface ObservedStandaloneJob extends ObservedJob {
 }
 
 /** A Job that runs `quoin util inspect`, with its report or its error. */
-export interface ObservedInspection {
-  readonly uid: string;
-  readonly state: "running" | "complete" | "failed";
-  readonly deleting: boolean;
-  readonly stuck?: string;
+export interface ObservedInspection extends ObservedJob {
   readonly found?:
     | InspectedDisk
     | { readonly error: { readonly code: string; readonly message: string } };

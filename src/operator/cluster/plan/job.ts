@@ -1,6 +1,6 @@
 /**
- * The life cycle of a Job that belongs to no member. Callers say which Job they want, and word the
- * messages. See src/operator/cluster/plan/DESIGN.md#jobs.
+ * The life cycle of a cluster's Jobs. Callers say which Job they want, and word the messages. See
+ * src/operator/cluster/plan/DESIGN.md#jobs.
  */
 
 import type { Job } from "../../types/index.ts";
@@ -9,37 +9,37 @@ import type { Observed, ObservedJob, ObservedStandaloneJob } from "../observe/ty
 import type { Step } from "./types.ts";
 
 /** What differs between the kinds of Jobs. */
-export interface JobRules {
+export interface JobRules<J = ObservedStandaloneJob> {
   /** Whether the Job has to make way for another attempt. Default: never. */
-  readonly isSpent?: (job: ObservedStandaloneJob) => boolean;
+  readonly isSpent?: (job: J) => boolean;
   /** The next Job does not wait for this one's pod, which never ends on a dead node. */
   readonly inBackground?: boolean;
   /** The Job's name lacks the cluster's UID, so a Job of that name may be another's. */
   readonly hasSharedName?: boolean;
 }
 
-export type JobState =
+export type JobState<J = ObservedStandaloneJob> =
   /** No Job is wanted, and there is none. */
   | { readonly kind: "Absent" }
   | { readonly kind: "Create"; readonly step: Step }
   | {
       readonly kind: "Delete";
       readonly cause: "Unwanted" | "Spent" | "Outdated";
-      readonly job: ObservedStandaloneJob;
+      readonly job: J;
       readonly step: Step;
     }
   /** Another's Job has the name, or the last one is not gone yet. */
   | { readonly kind: "Foreign" | "Deleting" }
-  | { readonly kind: "Running" | "Ended"; readonly job: ObservedStandaloneJob }
+  | { readonly kind: "Running" | "Ended"; readonly job: J }
   /** Its pod is refused, finds no node, or does not run. */
-  | { readonly kind: "Stuck"; readonly job: ObservedStandaloneJob; readonly why: string };
+  | { readonly kind: "Stuck"; readonly job: J; readonly why: string };
 
 /** Compares the Job that exists with the one that should. Both have the same name. */
-export function syncJob(
+export function syncJob<J extends ObservedJob>(
   wanted: Job | undefined,
-  job: ObservedStandaloneJob | undefined,
-  rules: JobRules = {},
-): JobState {
+  job: J | undefined,
+  rules: JobRules<J> = {},
+): JobState<J> {
   if (job === undefined)
     return wanted
       ? { kind: "Create", step: { kind: "create", object: wanted } }
@@ -63,10 +63,11 @@ export const currentJob = (
 ): ObservedStandaloneJob | undefined =>
   wanted && job && !job.deleting && isBuiltFrom(job, wanted) ? job : undefined;
 
-export const jobDigest = ({ metadata }: Job): string | undefined =>
-  metadata.annotations?.[annotationTemplate];
+/** Empty for an inspection, which no change of the spec replaces. */
+export const jobDigest = ({ metadata }: Job): string =>
+  metadata.annotations?.[annotationTemplate] ?? "";
 
-export const isBuiltFrom = (job: ObservedStandaloneJob, wanted: Job): boolean =>
+export const isBuiltFrom = (job: ObservedJob, wanted: Job): boolean =>
   job.digest === jobDigest(wanted);
 
 /**
@@ -83,9 +84,9 @@ export function loginVersionInDigest(
 }
 
 /** Kubernetes will start no further pod. A report can come some seconds earlier. */
-export const hasEnded = ({ state }: ObservedStandaloneJob): boolean => state !== "running";
+export const hasEnded = ({ state }: ObservedJob): boolean => state !== "running";
 
 export const deleteJobStep = (
-  { name, uid }: ObservedStandaloneJob,
-  { inBackground }: JobRules,
+  { name, uid }: ObservedJob,
+  { inBackground }: Pick<JobRules, "inBackground"> = {},
 ): Step => ({ kind: "delete", target: "Job", name, uid, ...(inBackground && { inBackground }) });

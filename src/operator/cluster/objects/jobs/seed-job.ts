@@ -90,6 +90,8 @@ interface SeedJobParams {
   readonly access?: WantedAccess;
   /** The present versions of `standbySecrets`. */
   readonly secretVersions?: SecretVersions | undefined;
+  /** See `loginVersionInDigest`. */
+  readonly loginVersion?: string | undefined;
 }
 
 const revisionBumpDefault = 1_000_000_000;
@@ -195,7 +197,7 @@ export function buildSeedJob(
       ...inNamespace(cluster),
       labels,
       annotations: {
-        [annotationTemplate]: seedJobDigest(cluster, source, defaultImage),
+        [annotationTemplate]: seedJobDigest(cluster, source, defaultImage, params.loginVersion),
         ...(standby &&
           secretVersionsAnnotation(standbySecrets(cluster, standby), params.secretVersions)),
         ...(digest === undefined ? {} : { [annotationSource]: digest }),

@@ -8,13 +8,12 @@
 import type { Job, KubeObject, Pod } from "../../../types/index.ts";
 import {
   componentInspect,
-  hasCondition,
   labelComponent,
   labelMember,
   ownContainer,
 } from "../../objects/index.ts";
 import type { ObservedInspection } from "../types.ts";
-import { sidecarBlockingJob, stuckReason } from "../workloads/reduce.ts";
+import { reduceJob } from "../workloads/reduce.ts";
 
 export const isInspection = (object: KubeObject): boolean =>
   object.metadata.labels?.[labelComponent] === componentInspect;
@@ -22,33 +21,17 @@ export const isInspection = (object: KubeObject): boolean =>
 /** The result is keyed by the member whose volume is inspected. */
 export function observeInspections(
   objects: { readonly jobs: readonly Job[]; readonly pods: readonly Pod[] },
+  ownerUid: string,
   nowMs: number,
 ): Map<string, ObservedInspection> {
   const member = (object: KubeObject): string => object.metadata.labels?.[labelMember] ?? "";
   const pods = Map.groupBy(objects.pods.filter(isInspection), member);
-  return new Map(
-    objects.jobs
-      .filter(isInspection)
-      .map((job) => [member(job), reduceInspection(job, pods.get(member(job)) ?? [], nowMs)]),
-  );
-}
-
-function reduceInspection(job: Job, pods: readonly Pod[], nowMs: number): ObservedInspection {
-  const found = pods.map(reportOf).find((it) => it !== undefined);
-  const stuck = pods
-    .map((pod) => stuckReason(pod, nowMs) ?? sidecarBlockingJob(pod, nowMs))
-    .find((it) => it !== undefined);
-  return {
-    uid: job.metadata.uid ?? "",
-    state: hasCondition(job, "Complete")
-      ? "complete"
-      : hasCondition(job, "Failed")
-        ? "failed"
-        : "running",
-    deleting: job.metadata.deletionTimestamp !== undefined,
-    ...(stuck ? { stuck } : {}),
-    ...(found ? { found } : {}),
+  const reduce = (job: Job): ObservedInspection => {
+    const own = pods.get(member(job)) ?? [];
+    const found = own.map(reportOf).find((it) => it !== undefined);
+    return { ...reduceJob(job, own, ownerUid, nowMs), ...(found && { found }) };
   };
+  return new Map(objects.jobs.filter(isInspection).map((job) => [member(job), reduce(job)]));
 }
 
 function reportOf(pod: Pod): ObservedInspection["found"] {

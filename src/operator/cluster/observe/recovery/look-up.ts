@@ -71,7 +71,6 @@ export async function observeStandaloneJob(
     ...(awaitsNode && !Number.isNaN(nodeWaitMs) && { nodeWaitMs }),
     ...(refusal === undefined ? {} : { stuck: refusal }),
     ...((observed.state === "complete" || own.some(isOnNode)) && { scheduled: true }),
-    name,
     idleMs: nowMs - lastActiveMs(job, own),
   };
 }

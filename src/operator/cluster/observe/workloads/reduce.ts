@@ -174,6 +174,7 @@ export function reduceJob(
   const source = job.metadata.annotations?.[annotationSource];
   const secretVersions = recordedSecretVersions(job.metadata.annotations);
   return {
+    name: job.metadata.name,
     uid: job.metadata.uid ?? "",
     digest: job.metadata.annotations?.[annotationTemplate] ?? "",
     state: hasCondition(job, "Complete")
@@ -192,7 +193,7 @@ export function reduceJob(
 }
 
 /** Detects a sidecar that keeps a Job from finishing after the Job's own container has exited. */
-export function sidecarBlockingJob(pod: Pod, nowMs: number): string | undefined {
+function sidecarBlockingJob(pod: Pod, nowMs: number): string | undefined {
   const end = ownContainer(pod)?.state?.terminated;
   const other = pod.status?.containerStatuses?.find((it) => it.state?.running !== undefined);
   if (end === undefined || other === undefined) return undefined;

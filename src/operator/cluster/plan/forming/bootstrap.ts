@@ -35,7 +35,6 @@ import {
   quotaBytes,
   resilienceDefaults,
   type SeedSource,
-  seedJobDigest,
   seedJobName,
   serverImage,
   sizeField,
@@ -52,7 +51,6 @@ import type {
   ObservedVolume,
 } from "../../observe/types.ts";
 import {
-  deleteStep,
   deleteVolumeStep,
   detachStep,
   type Facts,
@@ -68,7 +66,7 @@ import {
 } from "../facts/facts.ts";
 import { failureAdvice, reasonOf, seedSourceOf } from "../facts/phases.ts";
 import { pullSource } from "../import/snapshot.ts";
-import { loginVersionInDigest } from "../job.ts";
+import { loginVersionInDigest, syncJob } from "../job.ts";
 import { hasOtherClass } from "../members/other-storage.ts";
 import { onceClaimed } from "../pair/gate.ts";
 import {
@@ -413,14 +411,11 @@ function lostSeedVolume({ cluster }: Facts, name: string): Plan {
 }
 
 /** Deletes a Job whose volume was deleted, so that it cannot write to the next volume. */
-function dropJob(incarnation: NewIncarnation, job: ObservedJob): Plan {
-  const name = seedJobName(incarnation.seed);
-  if (job.deleting) return waitPlan(incarnation.reason, `Job ${name} is being deleted`);
-  return stepPlan(
-    deleteStep("Job", name, job.uid),
-    incarnation.reason,
-    `deleting Job ${name}, because its volume was deleted`,
-  );
+function dropJob({ reason }: NewIncarnation, job: ObservedJob): Plan {
+  const state = syncJob(undefined, job);
+  return state.kind === "Delete"
+    ? stepPlan(state.step, reason, `deleting Job ${job.name}, because its volume was deleted`)
+    : waitPlan(reason, `Job ${job.name} is being deleted`);
 }
 
 /** Whether the spec asks for a larger volume or another class. */
@@ -439,9 +434,8 @@ function fillVolume(
   volume: ObservedVolume,
 ): Plan {
   const { name, job } = member;
-  const { source, token } = incarnation;
+  const { source } = incarnation;
   const seedStep = (step: Step, message: string) => stepPlan(step, incarnation.reason, message);
-  const { secretVersions } = facts.observed;
   const digest = sourceDigest(source);
   const hasOtherSource = volume.source !== digest || (job !== undefined && job.source !== digest);
   if (hasOtherSource && source.kind !== "recovery") {
@@ -459,42 +453,51 @@ function fillVolume(
       `spec.storage has changed: replacing the volume of ${name}`,
     );
   }
-  if (job === undefined) {
-    const wait = copiesExistingData(source) ? awaitLogin(facts, incarnation.reason) : undefined;
-    if (wait !== undefined) return wait;
-    const access = wantedAccess(facts.observed);
-    const params = { member: name, token, claim: volume.name, source, access, secretVersions };
-    const object = buildSeedJob(facts.cluster, params, facts.context.defaultImage);
-    return seedStep({ kind: "create", object }, `filling the volume of seed ${name}`);
-  }
   // After a takeover, the Job's report is enough. Clients cannot write meanwhile, and Kubernetes
   // completes a Job only seconds after its process has ended.
-  if (job.state === "complete" || filledSeed(job)?.handover?.outcome === "Taken") {
+  if (job?.state === "complete" || filledSeed(job)?.handover?.outcome === "Taken") {
     const initialCluster = `${name}=${peerUrl(facts.cluster, name)}`;
     const step = volumeStep(volume.name, volume.uid, { kind: "initialCluster", initialCluster });
     return seedStep(step, `the volume of seed ${name} is filled`);
   }
-  if (job.deleting)
-    return waitPlan(incarnation.reason, `Job ${seedJobName(name)} is being deleted`);
-  const loginVersion = loginVersionInDigest(facts.observed, job);
-  if (
-    job.digest !== seedJobDigest(facts.cluster, source, facts.context.defaultImage, loginVersion)
-  ) {
-    return seedStep(
-      deleteStep("Job", seedJobName(name), job.uid),
-      "the spec has changed: replacing the seed Job",
-    );
+  return runSeedJob(facts, incarnation, volume, job);
+}
+
+/** A Job that has failed stays, so that the user can read its log. */
+function runSeedJob(
+  facts: Facts,
+  incarnation: NewIncarnation,
+  volume: ObservedVolume,
+  job: ObservedJob | undefined,
+): Plan {
+  const { seed, source, token, reason } = incarnation;
+  const params = {
+    member: seed,
+    token,
+    claim: volume.name,
+    source,
+    access: wantedAccess(facts.observed),
+    secretVersions: facts.observed.secretVersions,
+    loginVersion: loginVersionInDigest(facts.observed, job),
+  };
+  const state = syncJob(buildSeedJob(facts.cluster, params, facts.context.defaultImage), job);
+  if (state.kind === "Create") {
+    const wait = copiesExistingData(source) ? awaitLogin(facts, reason) : undefined;
+    return wait ?? stepPlan(state.step, reason, `filling the volume of seed ${seed}`);
   }
+  if (state.kind === "Delete")
+    return stepPlan(state.step, reason, "the spec has changed: replacing the seed Job");
+  if (!("job" in state)) return waitPlan(reason, `Job ${seedJobName(seed)} is being deleted`);
   return (
-    renewStandbySecrets(facts, seedJobName(name), job) ??
+    renewStandbySecrets(facts, state.job) ??
     updateStandbyPod(facts) ??
-    standbyWait(facts, seedJobName(name)) ??
-    awaitJob(facts, incarnation, job)
+    standbyWait(facts, state.job.name) ??
+    awaitJob(facts, incarnation, state.job)
   );
 }
 
 function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: ObservedJob): Plan {
-  const name = seedJobName(seed);
+  const { name } = job;
   const retry = `To retry now, delete Job ${name}`;
   const failure = failureOf(job);
   // A standby's pod is evicted now and then. That is no failure, because the next pod resumes.

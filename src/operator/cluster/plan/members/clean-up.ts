@@ -6,7 +6,7 @@
  */
 
 import { explainStop } from "../../../types/index.ts";
-import { causeSick, causeStorage, podName, seedJobName } from "../../objects/index.ts";
+import { causeSick, causeStorage, podName } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
@@ -18,6 +18,7 @@ import {
   waitPlan,
 } from "../facts/facts.ts";
 import { isOnDeadNode } from "../facts/loss.ts";
+import { syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
 
 /**
@@ -26,10 +27,9 @@ import type { Plan } from "../types.ts";
  */
 export function cleanUp(facts: Facts): Plan | undefined {
   for (const member of facts.members) {
-    if (member.job !== undefined && !member.job.deleting) {
-      const step = deleteStep("Job", seedJobName(member.name), member.job.uid);
-      return stepPlan(step, "CleaningUp", `deleting the finished seed Job of ${member.name}`);
-    }
+    const state = syncJob(undefined, member.job);
+    if (state.kind === "Delete")
+      return stepPlan(state.step, "CleaningUp", `deleting the finished seed Job of ${member.name}`);
   }
   for (const member of facts.members) {
     if (member.peer !== undefined || member.name === facts.status.joining) continue;

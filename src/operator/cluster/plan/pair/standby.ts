@@ -24,16 +24,9 @@ import {
 } from "../../../types/index.ts";
 import { annotationPromote, needsNewSecrets, type PodActivity } from "../../objects/index.ts";
 import type { ObservedJob } from "../../observe/types.ts";
-import {
-  deleteStep,
-  type Facts,
-  msSince,
-  stepPlan,
-  stopPlan,
-  waitPlan,
-  withProgress,
-} from "../facts/facts.ts";
+import { type Facts, msSince, stepPlan, stopPlan, waitPlan, withProgress } from "../facts/facts.ts";
 import { standbyTransition } from "../facts/phases.ts";
+import { deleteJobStep } from "../job.ts";
 import type { Plan } from "../types.ts";
 import { hasProvenCapacity, proveCapacity, standbyCapacityProblem } from "./standby-capacity.ts";
 
@@ -88,18 +81,14 @@ export const updateStandbyPod = (facts: Facts): Plan | undefined =>
  * The next Job resumes from the volume. This comes before a promotion is passed on, because a pod
  * with a revoked key could not read the rest of the log.
  */
-export function renewStandbySecrets(
-  facts: Facts,
-  name: string,
-  job: ObservedJob,
-): Plan | undefined {
+export function renewStandbySecrets(facts: Facts, job: ObservedJob): Plan | undefined {
   const status = standbyStatus(facts);
   if (status === undefined) return undefined;
   const activity = activityOf(status);
   if (!needsNewSecrets(job.secretVersions, facts.observed.secretVersions, activity))
     return undefined;
-  const message = `replacing Job ${name}, so that it reads its Secrets again`;
-  return stepPlan(deleteStep("Job", name, job.uid), "Standby", message);
+  const message = `replacing Job ${job.name}, so that it reads its Secrets again`;
+  return stepPlan(deleteJobStep(job), "Standby", message);
 }
 
 /** In AwaitingHandover the source may close at any moment. A load would begin again. */

@@ -6,8 +6,8 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { seedJobName } from "../../objects/index.ts";
-import { deleteStep, type Facts, stepPlan } from "../facts/facts.ts";
+import { type Facts, stepPlan } from "../facts/facts.ts";
+import { deleteJobStep } from "../job.ts";
 import { stopAll } from "../members/hibernation.ts";
 import type { LatchSet, Plan, PlanReason } from "../types.ts";
 import { blockingEpoch, startsOver } from "./claims.ts";
@@ -61,11 +61,7 @@ export function stopEverything(facts: Facts, reason: PlanReason): Plan | undefin
   const stopping = stopAll({ ...facts, members }, reason, { awaitsEnd: false });
   const { name = "", job } = members.find((it) => it.job?.deleting === false) ?? {};
   if (stopping !== undefined || job === undefined) return stopping;
-  return stepPlan(
-    deleteStep("Job", seedJobName(name), job.uid),
-    reason,
-    `deleting the seed Job of ${name}`,
-  );
+  return stepPlan(deleteJobStep(job), reason, `deleting the seed Job of ${name}`);
 }
 
 export function startOver(facts: Facts): Plan | undefined {

@@ -20,7 +20,7 @@ import {
   type Transition,
   withLastLine,
 } from "../../../types/index.ts";
-import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
+import { buildInspectJob, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
@@ -32,6 +32,7 @@ import {
 } from "../facts/facts.ts";
 import { goneNodeText } from "../facts/loss.ts";
 import { isBeforeSwitch, latchPhase } from "../facts/phases.ts";
+import { syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
 import {
   compareLogs,
@@ -234,23 +235,22 @@ const readable = (facts: Facts): ObservedMember[] =>
       it.volume?.initialCluster !== undefined && !it.volume.lost && !it.volume.deleting && !it.pod,
   );
 
+const hasLostReport = ({ state, found }: ObservedInspection): boolean =>
+  state === "complete" && found === undefined;
+
 function inspectDisks(facts: Facts): Plan | undefined {
   const disks = readable(facts);
-  for (const member of disks) {
-    const { inspect, name } = member;
-    if (inspect === undefined) {
-      const object = buildInspectJob(
-        facts.cluster,
-        name,
-        member.volume?.name ?? "",
-        facts.context.defaultImage,
-      );
-      return stepPlan({ kind: "create", object }, reason, `reading the disk of ${name}`);
-    }
-    if (inspect.state === "complete" && inspect.found === undefined && !inspect.deleting) {
-      const step = deleteStep("Job", inspectJobName(name), inspect.uid);
-      return stepPlan(step, reason, `the report on ${name} was lost: reading its disk again`);
-    }
+  for (const { name, volume, inspect } of disks) {
+    const wanted = buildInspectJob(
+      facts.cluster,
+      name,
+      volume?.name ?? "",
+      facts.context.defaultImage,
+    );
+    const state = syncJob(wanted, inspect, { isSpent: hasLostReport });
+    if (state.kind === "Create") return stepPlan(state.step, reason, `reading the disk of ${name}`);
+    if (state.kind === "Delete")
+      return stepPlan(state.step, reason, `the report on ${name} was lost: reading its disk again`);
   }
   const open = disks.filter((it) => it.inspect?.state === "running" || it.inspect?.deleting);
   if (open.length === 0) return undefined;
@@ -394,14 +394,13 @@ function afterInspection(facts: Facts, before: IncidentMember): IncidentMember {
  */
 function dropInspections(facts: Facts): Plan | undefined {
   for (const { name, inspect } of facts.members) {
-    if (inspect === undefined || inspect.deleting) continue;
-    const step = deleteStep("Job", inspectJobName(name), inspect.uid);
-    return stepPlan(step, reason, `the disk of ${name} has been read`);
+    const state = syncJob(undefined, inspect);
+    if (state.kind === "Delete")
+      return stepPlan(state.step, reason, `the disk of ${name} has been read`);
   }
   const { transition } = facts.status;
   if (transition === undefined || !isBeforeSwitch(facts, transition)) return undefined;
   const survivorInspection = facts.members.find((it) => it.name === transition.survivor)?.inspect;
   if (survivorInspection === undefined) return undefined;
-  const name = inspectJobName(transition.survivor ?? "");
-  return waitPlan(reason, `waiting for Job ${name} to end`, 500);
+  return waitPlan(reason, `waiting for Job ${survivorInspection.name} to end`, 500);
 }

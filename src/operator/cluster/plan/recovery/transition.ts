@@ -51,6 +51,7 @@ import {
   withWarning,
 } from "../facts/phases.ts";
 import { bringUpSeed, type NewIncarnation } from "../forming/bootstrap.ts";
+import { syncJob } from "../job.ts";
 import { onceClaimed } from "../pair/gate.ts";
 import { largerSize, refusedSize } from "../seed/restore-size.ts";
 import { awaitSeedAccess, prepareSeed, returnedUsers, seedDenial } from "../seed/seed-access.ts";
@@ -254,9 +255,8 @@ function removeLeftovers({ kind }: Transition, next: ObservedIncarnation): Plan 
     if (statefulSet && !statefulSet.deleting) {
       return clean(deleteStep("StatefulSet", name, statefulSet.uid), `StatefulSet ${name}`);
     }
-    if (job && !job.deleting) {
-      return clean(deleteStep("Job", seedJobName(name), job.uid), `Job ${seedJobName(name)}`);
-    }
+    const state = syncJob(undefined, job);
+    if (state.kind === "Delete") return clean(state.step, `Job ${state.job.name}`);
     if (volume && !volume.deleting) return clean(deleteVolumeStep(volume), `volume ${volume.name}`);
   }
   return undefined;
