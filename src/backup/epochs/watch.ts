@@ -39,7 +39,7 @@ export class EpochWatch {
   readonly #clusterId: bigint | undefined;
   readonly #monotonicMs: () => number;
   #newest: NewestEpoch | undefined;
-  #coldProblem: string | undefined;
+  #problem: string | undefined;
   #tail: LogTail | undefined;
   /** Undefined unless this side has the newest epoch. */
   #writesCheck: WritesCheck | undefined;
@@ -70,9 +70,9 @@ export class EpochWatch {
     return { ...this.#newest, ...(isStoring && { storing: true }) };
   }
 
-  /** Set while a cold record would stop this side's next claim, as of the last poll. */
+  /** What the last poll could not read, and what follows from that. */
   get problem(): string | undefined {
-    return this.#coldProblem;
+    return this.#problem;
   }
 
   /**
@@ -96,13 +96,29 @@ export class EpochWatch {
   }
 
   async poll(): Promise<void> {
+    try {
+      this.#problem = await this.#read();
+    } catch (error) {
+      this.#problem = `The pair's epochs cannot be read, so this side would not notice a promotion: ${messageOf(error)}`;
+      throw error;
+    }
+  }
+
+  /** Resolves to a problem that has not kept it from reading the newest epoch. */
+  async #read(): Promise<string | undefined> {
     const { side, otherSide } = this.#pair;
     const epochs = await readEpochs(this.#pair);
-    this.#coldProblem = epochs.coldProblem;
     const newest = await describeNewest(this.#pair, epochs, this.#clusterId);
+    this.#dropStaleCheck(newest);
     const before = this.#tail;
-    const tail = newest.side === otherSide ? await this.#readTail() : undefined;
-    const writesCheck = newest.side === side ? await this.#checkWrites(newest.number) : undefined;
+    let tail: LogTail | undefined;
+    let logProblem: string | undefined;
+    try {
+      if (newest.side === otherSide) tail = await this.#readTail();
+      if (newest.side === side) await this.#checkWrites(newest.number);
+    } catch (error) {
+      logProblem = `The log of ${otherSide} cannot be read, so this side cannot tell whether both sides serve: ${messageOf(error)}`;
+    }
     const now = this.#monotonicMs();
     // Growth counts only between two close polls of one epoch. After a longer pause, the new
     // segments may be of a side that has stopped since.
@@ -114,26 +130,30 @@ export class EpochWatch {
     if (!isContinuous) this.#grewAt = Number.NEGATIVE_INFINITY;
     else if (isOfEpoch && segment !== before?.segment) this.#grewAt = now;
     this.#newest = newest;
-    this.#writesCheck = writesCheck;
     this.#polledAt = now;
     const lastOfOther = epochs.all.findLast((epoch) => epoch.side === otherSide);
     this.#hasOvertaken = newest.side === side && lastOfOther?.claim?.token !== undefined;
+    return epochs.coldProblem ?? logProblem;
   }
 
   /**
-   * Only a higher revision counts, because a closed cluster stores log too. After a pause, the new
-   * writes may be of a side that has closed since.
+   * Only a higher revision counts, because a closed cluster stores log too. If the read fails, the
+   * next poll tries again.
    */
-  async #checkWrites(epoch: number): Promise<WritesCheck> {
-    const last = this.#writesCheck?.epoch === epoch ? this.#writesCheck : undefined;
+  async #checkWrites(epoch: number): Promise<void> {
+    const last = this.#writesCheck;
     const at = this.#monotonicMs();
-    if (last !== undefined && at - last.at < writesCheckMs) return last;
-    // An unreadable log of the other side must not keep this side from reporting its own epoch.
-    const tail = await this.#readTail().catch(() => undefined);
-    const revision = tail?.segment?.revision ?? 0;
-    const isComparable =
-      last !== undefined && last.revision > 0 && at - last.at <= 2 * writesCheckMs;
-    return { epoch, at, revision, hasNewWrites: isComparable && revision > last.revision };
+    if (last !== undefined && at - last.at < writesCheckMs) return;
+    const revision = (await this.#readTail()).segment?.revision ?? 0;
+    const hasNewWrites = last !== undefined && last.revision > 0 && revision > last.revision;
+    this.#writesCheck = { epoch, at, revision, hasNewWrites };
+  }
+
+  /** After a pause, new writes may be of a side that has closed since. */
+  #dropStaleCheck({ number, side }: NewestEpoch): void {
+    const { epoch, at = 0 } = this.#writesCheck ?? {};
+    const isRecent = this.#monotonicMs() - at <= 2 * writesCheckMs;
+    if (side !== this.#pair.side || number !== epoch || !isRecent) this.#writesCheck = undefined;
   }
 
   async #readTail(): Promise<LogTail> {

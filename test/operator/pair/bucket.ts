@@ -14,6 +14,7 @@ import {
 import { BackupError, type JobReport } from "../../../src/backup/index.ts";
 import type { PairQuestion } from "../../../src/backup/options.ts";
 import { recordChoice, verdictOf } from "../../../src/backup/switchover/verdict.ts";
+import type { ListingRange, StoredObject } from "../../../src/backup/types.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
 import { MemoryDestination } from "../../backup/memory-destination.ts";
 import { failure, success } from "../backup-records.ts";
@@ -42,6 +43,8 @@ export class Bucket extends MemoryDestination {
   isDown = false;
   /** The credentials may read `_pairs/`, but not write there. */
   refusesClaims = false;
+  /** No listing below this prefix is allowed. */
+  unlistable: string | undefined;
   /** By cluster ID, the oldest first. */
   readonly histories = new Map<string, Archived>();
   /** The volume that has answered, by source and handover. */
@@ -77,6 +80,12 @@ export class Bucket extends MemoryDestination {
       throw new BackupError("DestinationFailed", "AccessDenied");
     if (key.includes("/turn-")) await this.beforeClaim();
     await super.writeSmall(key, bytes);
+  }
+
+  override list(prefix: string, range?: ListingRange): AsyncIterable<StoredObject> {
+    if (this.unlistable !== undefined && prefix.startsWith(this.unlistable))
+      throw new BackupError("DestinationFailed", "AccessDenied");
+    return super.list(prefix, range);
   }
 
   /** A history gets its base with its second segment, unless it is the pair's first. */
