@@ -147,6 +147,7 @@ export const pairVariables = {
   otherSide: "BACKUP_OTHER_SIDE",
   claim: "BACKUP_CLAIM_ID",
   token: "BACKUP_CLAIM_TOKEN",
+  chosenAt: "BACKUP_CLAIM_CHOSEN_AT",
 } as const;
 
 /**

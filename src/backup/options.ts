@@ -126,9 +126,11 @@ export interface EpochClaimOptions extends PairNames, Claimant, Pick<SourceClust
   readonly isAdopted: boolean;
   /**
    * When the user started the members without a claim (RFC 3339). The late claim may then follow
-   * any epoch but a promotion after this time.
+   * any epoch but one that a user has chosen after this time.
    */
   readonly forcedAt?: string;
+  /** When the user began the restore in place or the recovery that claims (RFC 3339). */
+  readonly chosenAt?: string;
 }
 
 /** The running cluster that a snapshot is taken from. */

@@ -31,6 +31,8 @@ export interface EpochClaim {
   readonly sourceRevision?: number | undefined;
   /** Only in the claim of a takeover: the ID of its handover. */
   readonly handover?: string | undefined;
+  /** When a user chose that these members serve: by a consent, a restore in place or a recovery. */
+  readonly chosenAt?: string | undefined;
   /** Outcomes with a higher `turn` were stored after this claim. */
   readonly seenOutcomes: number;
 }
@@ -55,6 +57,7 @@ const shape: Shape = {
   sourceHistory: absentOr(text),
   sourceRevision: absentOr(count),
   handover: absentOr(text),
+  chosenAt: absentOr(text),
   seenOutcomes: count,
 };
 

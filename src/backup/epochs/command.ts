@@ -24,6 +24,13 @@ export async function runClaim(options: EpochClaimOptions, job: ClaimJob): Promi
   return report;
 }
 
+/** When a user chose the epoch's side. 0 if the epoch needed no user, as after a sync from Git. */
+function chosenMs({ sourceHistory, handover, claim, claimedMs = 0 }: PairEpoch): number {
+  // Only a standby's claim has `sourceHistory`, and without a handover it is that of a promotion.
+  if (sourceHistory && !handover) return claimedMs;
+  return Date.parse(claim?.chosenAt ?? "") || 0;
+}
+
 function mayFollow(
   options: EpochClaimOptions,
   newest: PairEpoch,
@@ -31,15 +38,12 @@ function mayFollow(
 ): boolean {
   if (options.forcedAt !== undefined) {
     // The user started these members while the storage was down, so they claim their epoch late.
-    // They may overtake another epoch only if they have had none before. They may not overtake a
-    // later promotion, which had a consent of its own. Only a standby's claim has `sourceHistory`,
-    // and without a handover it is that of a promotion.
-    const isPromotion =
-      newest.side === options.otherSide && newest.sourceHistory && !newest.handover;
-    // This compares two machines' clocks. A wrong clock can change which side gets the newest
-    // epoch, but never gives it to both.
-    const isLater = (newest.claimedMs ?? 0) > Date.parse(options.forcedAt);
-    return !hadEarlierEpoch && !(isPromotion && isLater);
+    // They may overtake another epoch only if they have had none before, and if no user has chosen
+    // the other side since. This compares two machines' clocks. A wrong clock can change which side
+    // gets the newest epoch, but never gives it to both.
+    const isGivenUp =
+      newest.side === options.otherSide && chosenMs(newest) > Date.parse(options.forcedAt);
+    return !hadEarlierEpoch && !isGivenUp;
   }
   // --after is the last epoch, of either side, that these members may follow: the one that their
   // lookup saw, or the one that the user has consented to overtake.
@@ -56,9 +60,10 @@ async function attempt(
 ): Promise<JobReport> {
   const { side, otherSide, id, token, revision, bump } = options;
   const pair = { destination, side, otherSide };
+  const chosenAt = options.forcedAt ?? options.chosenAt;
   const result = await claimEpoch(
     pair,
-    { id, token, revision, bump, mayFollow: (...args) => mayFollow(options, ...args) },
+    { id, token, revision, bump, chosenAt, mayFollow: (...args) => mayFollow(options, ...args) },
     nowMs,
   );
   if (result.hasEpoch) {

@@ -223,7 +223,7 @@ export const backupCommands = {
       flag("--bump-revision=N", "begin this far beyond earlier epochs (default 0)"),
       flag("--after=N", "follow epoch N of either side, and no later one"),
       flag("--adopted", "do not follow a claim with another token"),
-      flag("--forced-at=TIME", "follow any epoch but a later promotion, and only once"),
+      flag("--forced-at=TIME", "follow any epoch but a user's later choice, and only once"),
       resultFormat,
       ...storageFlags,
     ],

@@ -4,7 +4,7 @@
  */
 
 import { quoted } from "../../lib/text/quoted.ts";
-import { handoverIdPattern } from "../archive-types.ts";
+import { handoverIdPattern, pairVariables } from "../archive-types.ts";
 import type {
   EpochClaimOptions,
   HandOverOptions,
@@ -66,7 +66,7 @@ function reopeningPairOf(flags: FlagValues, env: Variables): ReopenOptions["pair
   return names && claimant && { ...names, ...claimant };
 }
 
-export function claimOptions(flags: FlagValues): EpochClaimOptions {
+export function claimOptions(flags: FlagValues, env: Variables): EpochClaimOptions {
   for (const flag of ["cluster", "other-side"]) named(flag, flags.required(flag));
   return {
     kind: "claim",
@@ -80,5 +80,6 @@ export function claimOptions(flags: FlagValues): EpochClaimOptions {
     ...optional("after", flags.count("after")),
     isAdopted: flags.has("adopted"),
     ...optional("forcedAt", flags.time("forced-at")),
+    ...optional("chosenAt", env[pairVariables.chosenAt]),
   };
 }

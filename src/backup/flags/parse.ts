@@ -94,7 +94,7 @@ function commandOptions(
     case "reopen":
       return reopenOptions(flags, env);
     case "claim":
-      return claimOptions(flags);
+      return claimOptions(flags, env);
     case "list": {
       const cluster = flags.get("cluster");
       const output = flags.oneOf("output", ["table", "json"]) ?? "table";

@@ -7,7 +7,7 @@ import { problemSuffix } from "../../../src/operator/restore/plan/types.ts";
 import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
 import { describePair } from "../../../src/plugin/status/handover.ts";
 import { harm } from "../losses.ts";
-import { sides } from "./bucket.ts";
+import { type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, type Pair } from "./pair.ts";
 import { promote, serving, severityOf, started } from "./steps.ts";
@@ -36,21 +36,94 @@ async function promoteDuringRestore(pair: Pair, knowsEpochs: boolean): Promise<v
   await pair.assertServedBy(b);
 }
 
-test("an abandoned forced side overtakes a later restore, whose writes stay until a consent", async () => {
+/** `b` is promoted by force while it is cut off, and `primary` then goes to both sides. */
+async function forcedInOutage(pair: Pair, primary: Side): Promise<void> {
+  pair.site(b).isCutOff = true;
+  await promote(pair);
+  pair.sync(primary);
+  await pair.wait(60);
+}
+
+/** Lets `b` make its late claim. Resolves to the side with the newest epoch. */
+async function endOutage(pair: Pair): Promise<string | undefined> {
+  await pair.wait(60);
+  pair.site(b).isCutOff = false;
+  await pair.wait(60);
+  await pair.assertSplitBrainShows();
+  return (await pair.bucket.epochs()).all.at(-1)?.side;
+}
+
+const choices: Record<string, (pair: Pair) => unknown> = {
+  restore: (pair) => restoreInPlace(pair.site(a)),
+  recovery: async (pair) => {
+    await withoutQuorum(pair);
+    assert.ok(recover(pair, pair.site(a)));
+  },
+};
+
+for (const [name, choose] of Object.entries(choices)) {
+  test(`an abandoned forced side does not overtake the primary's later ${name}`, async () => {
+    const pair = await started(3);
+    await forcedInOutage(pair, a);
+    await choose(pair);
+    assert.equal(await endOutage(pair), a);
+    assert.deepEqual(pair.plans.get(a)?.remedies?.[0], editRemedy({ "spec.pair.primary": a }));
+    assert.match(pair.site(b).says("Degraded"), /^True TurnLost[^-]*- To follow ns\/a/);
+    const { writes } = pair.site(a).data;
+    pair.consent(a, pair.advised(b, "follow"));
+    await pair.assertServedBy(a);
+    assert.ok(pair.site(a).data.writes.startsWith(writes));
+  });
+
+  test(`a forced side overtakes a later ${name} of a side that is not the primary`, async () => {
+    const pair = await started(3);
+    await forcedInOutage(pair, b);
+    await choose(pair);
+    assert.equal(await endOutage(pair), b);
+    assert.deepEqual(serving(pair), [b]);
+  });
+
+  test(`a forced side overtakes an earlier ${name} that has claimed first`, async () => {
+    const pair = await started(3);
+    pair.site(a).slow.add("claimJob");
+    await choose(pair);
+    await pair.wait(10);
+    await forcedInOutage(pair, a);
+    pair.site(a).slow.clear();
+    assert.equal(await endOutage(pair), b);
+    assert.equal(pair.site(b).cluster.status?.turn?.number, 3);
+  });
+}
+
+test("a forced side overtakes a side that an old manifest has created again", async () => {
+  const pair = await started();
+  pair.delete(a);
+  await forcedInOutage(pair, a);
+  pair.apply(a, manifest(a));
+  assert.equal(await endOutage(pair), b);
+  assert.equal(pair.site(b).cluster.status?.turn?.number, 3);
+});
+
+test("of two sides that were started by consent, the later one gets the epoch", async () => {
+  const pair = await started();
+  await forcedInOutage(pair, a);
+  pair.site(a).isCutOff = true;
+  adopt(pair, pair.site(a));
+  await pair.settle();
+  pair.consent(a, pair.advised(a, "force"));
+  await pair.wait(60);
+  pair.site(a).isCutOff = false;
+  assert.equal(await endOutage(pair), a);
+});
+
+test("a side whose clients have gone back says that it may have the newer writes, and keeps them", async () => {
   for (const isDeleted of [false, true]) {
     const pair = await started();
-    pair.site(b).isCutOff = true;
-    await promote(pair);
-    pair.sync(a);
-    restoreInPlace(pair.site(a));
-    await pair.wait(60);
+    await forcedInOutage(pair, a);
     const { writes } = pair.site(a).data;
-    pair.site(b).isCutOff = false;
-    await pair.wait(60);
-    await pair.wait(60);
-    const { all } = await pair.bucket.epochs();
-    assert.deepEqual([all.map(({ side }) => side), serving(pair)], [[a, a, b], sides]);
-    assert.match(pair.site(a).says("Degraded"), /TurnLost.*the writes that ns\/b lacks/s);
+    assert.equal(await endOutage(pair), b);
+    for (const side of sides)
+      assert.match(pair.site(side).says("Degraded"), /newer writes.*writes that ns\/b lacks/s);
     if (isDeleted) {
       pair.delete(a);
       pair.apply(a, manifest(a));

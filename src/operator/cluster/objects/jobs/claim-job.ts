@@ -4,6 +4,7 @@
  * Members serve only once their side has the newest epoch.
  */
 
+import { pairVariables } from "../../../../backup/index.ts";
 import { type EtcdCluster, type Job, otherSideOf, sideOf } from "../../../types/index.ts";
 import { annotationOrderedAt } from "../names.ts";
 import { buildLookUpJob, type StorageReader } from "./look-up-job.ts";
@@ -34,6 +35,8 @@ export interface ClaimParams {
   readonly isAdopted?: boolean;
   /** When the members began to serve by the user's consent, without a claim (RFC 3339). */
   readonly forcedAt?: string | undefined;
+  /** When the user began their restore in place or recovery, if this side is the primary. */
+  readonly chosenAt?: string | undefined;
 }
 
 export const claimJobName = ({ metadata }: EtcdCluster): string => `claim-${metadata.uid}`;
@@ -49,7 +52,7 @@ export function buildClaimJob(
   reader: StorageReader,
   { defaultImage, now }: { readonly defaultImage: string; readonly now: string },
 ): Job {
-  const { id, token, after, forcedAt, revision, bump } = params;
+  const { id, token, after, forcedAt, chosenAt, revision, bump } = params;
   const command = [
     "claim",
     ...flagsOf({
@@ -62,8 +65,14 @@ export function buildClaimJob(
     }),
     ...(params.isAdopted ? ["--adopted"] : []),
   ];
+  const env = chosenAt === undefined ? [] : [{ name: pairVariables.chosenAt, value: chosenAt }];
   const build = (more: readonly string[]): Job =>
-    buildLookUpJob(cluster, cluster, { ...reader, command: [...command, ...more] }, defaultImage);
+    buildLookUpJob(
+      cluster,
+      cluster,
+      { ...reader, env, command: [...command, ...more] },
+      defaultImage,
+    );
   const { metadata } = build([]);
   const annotations = { ...metadata.annotations, [annotationOrderedAt]: now };
   return {

@@ -12,6 +12,7 @@ import {
   type Labels,
   type ResolvedSource,
   type RestoreSettings,
+  type V1EnvVar,
   type V1JobSpec,
 } from "../../../types/index.ts";
 import { digestOf } from "../digest.ts";
@@ -35,6 +36,7 @@ export interface StorageReader extends Pick<RestoreSettings, "encryption" | "job
 export interface BackupSearch extends StorageReader {
   /** The command of `quoin backup`, and its flags apart from those of the storage and the keys. */
   readonly command: readonly string[];
+  readonly env?: readonly V1EnvVar[];
   /**
    * The schedule's status says that its archived log reaches this time. If the Job finds only an
    * older backup, the plan refuses that, because restoring it would silently lose writes.
@@ -111,7 +113,7 @@ export function searchPod(
   labels: Labels,
   restartPolicy: "OnFailure" | "Never",
 ): V1JobSpec["template"] {
-  const { storage, encryption, job: own, command } = search;
+  const { storage, encryption, job: own, command, env = [] } = search;
   const reduced = withoutMemberSettings(cluster);
   const { pod = {}, job } = reduced.spec;
   const flags = [...storageAccess(storage).args, ...keyAccess(encryption, "read").args];
@@ -122,7 +124,7 @@ export function searchPod(
     volumeMounts: [],
   });
   const settings = { ...search, source: { location: storage } };
-  const spec = restorePodSpec({ ...placed, restartPolicy, volumes: [] }, settings, []);
+  const spec = restorePodSpec({ ...placed, restartPolicy, volumes: [] }, settings, env);
   const marks = [openShiftMetadata(cluster.status?.podIds), { labels: pod.labels ?? {} }, job, own];
   return {
     metadata: jobPodMetadata(labels, ...marks),

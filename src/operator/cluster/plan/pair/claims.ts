@@ -131,6 +131,8 @@ export function newMembers(facts: Facts): NewMembers | undefined {
     revision: seed?.probe?.revision,
     bump: continues ? 0 : revisionBump(transition?.restore ?? {}),
     after: overtaken ?? (next ? undefined : seenEpoch(facts)),
+    // A user may recover the old side only to read its data. That is no choice to go on with it.
+    chosenAt: pair.isPrimary ? next?.phases[0]?.startTime : undefined,
   };
 }
 
