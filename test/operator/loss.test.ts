@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reducePod } from "../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
-import { harm } from "./losses.ts";
+import { harm, votersOf } from "./losses.ts";
 import { run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -131,4 +131,43 @@ test("the operator stops replacing members once eight volumes of lost members ar
   run(world);
   assert.equal(reason(), "AsExpected");
   assert.equal(kept().length, 8);
+});
+
+/** Three members on local disks. The nodes of the first `count` come back without their mounts. */
+function withoutMounts(count: number) {
+  const retentionPolicy = { whenScaled: "Delete" } as const;
+  const world = new World("a", { replicas: 3, storage: { size: "1Gi", retentionPolicy } });
+  run(world);
+  const members = votersOf(world).slice(0, count);
+  for (const member of members) harm(world, member, "ends-with", "70");
+  return { world, members };
+}
+
+test("a member whose disk is not mounted is replaced, and keeps its volume even in a scale-down", () => {
+  for (const replicas of [3, 2]) {
+    const { world, members } = withoutMounts(1);
+    const [member = ""] = members;
+    world.tick();
+    world.edit({ replicas });
+    run(world);
+    assert.equal(votersOf(world).length, replicas);
+    assert.ok(!votersOf(world).includes(member));
+    const { data, lost, deleting } = world.volumes.get(member) ?? {};
+    assert.deepEqual([data !== undefined, lost, deleting], [true, "DataEmptied", false]);
+  }
+});
+
+test("without a quorum, members whose disks are not mounted stay, and return with them", () => {
+  for (const count of [2, 3]) {
+    const { world, members } = withoutMounts(count);
+    const voters = votersOf(world).sort();
+    run(world);
+    world.nowMs += 3_600_000;
+    run(world);
+    assert.match(JSON.stringify(world.cluster.status?.incident), /not mounted the disk/);
+    for (const member of members) harm(world, member, "healed");
+    world.tick();
+    run(world);
+    assert.deepEqual([votersOf(world).sort(), world.hasQuorum()], [voters, true]);
+  }
 });

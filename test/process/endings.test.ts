@@ -134,6 +134,7 @@ test("a member that may not write its volume exits as one without data only if i
     const { status, error } = refusal(join(folder, volume, "data"), asUser, flags);
     assert.match(error, /^cannot access data directory: .*permission denied/);
     assert.equal(status, expected, `${volume} ${flags}`);
+    assert.equal(/mount it/.test(error), expected === 70);
   }
 });
 

@@ -20,19 +20,23 @@ export async function openDataFolder(disk: Disk, folders: Folders): Promise<void
   } catch (error) {
     // A member must start on a full disk, so that clients can delete data.
     if (isDiskFull(error)) return;
-    const text = withAdvice(errorOf(error));
     const { code } = error as NodeJS.ErrnoException;
     const isJoining = folders.initialClusterState === "existing";
-    if (code === "EACCES" && isJoining && (await hasNoData(disk, folders)))
-      throw new BootError("join", text, error);
-    throw new Error(text, { cause: error });
+    if (code === "EACCES" && isJoining && (await hasNoData(disk, folders))) {
+      const mount = "if a disk should be mounted there, mount it. Otherwise ";
+      throw new BootError("join", withAdvice(errorOf(error), mount), error);
+    }
+    throw new Error(withAdvice(errorOf(error)), { cause: error });
   }
 }
 
 /**
- * Whether the member certainly has no data. On a node that was installed again, the kubelet makes a
- * local volume anew, empty and for root alone. The operator replaces a voter that exits as one
- * without data, so a folder that cannot be searched must not count.
+ * Whether the data directory is certainly absent. On a node that was installed again, the kubelet
+ * makes a local volume anew, empty and for root alone. The operator replaces a voter that exits as
+ * one without data, so a folder that cannot be searched must not count.
+ *
+ * A node that has failed to mount its disk shows the same empty folder. The operator keeps the
+ * replaced member's volume, so that mistake destroys no data.
  */
 async function hasNoData(disk: Disk, folders: Folders): Promise<boolean> {
   const mayExist = (path: string): Promise<boolean> => disk.exists(path).catch(() => true);
@@ -52,12 +56,15 @@ export function startFailureText(caught: unknown, { dataDir, walDir = dataDir }:
   return isOfData ? withAdvice(error) : message;
 }
 
-function withAdvice({ code, errno, syscall, path, message }: NodeJS.ErrnoException): string {
+function withAdvice(
+  { code, errno, syscall, path, message }: NodeJS.ErrnoException,
+  firstAdvice = "",
+): string {
   const why = errno === undefined ? message : `${syscall} ${path}: ${getSystemErrorMessage(errno)}`;
   const advice =
     code === "EACCES"
       ? `run \`chown -R ${process.getuid?.()}:${process.getgid?.()}\` on the directory or its volume, ` +
         "or start the member as the owner. For a container, see docs/docker.md#a-volume-of-another-user"
       : "make it a folder that this user can write to, or give another --data-dir";
-  return `cannot access data directory: ${why}; ${advice}`;
+  return `cannot access data directory: ${why}; ${firstAdvice}${advice}`;
 }

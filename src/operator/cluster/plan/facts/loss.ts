@@ -52,10 +52,10 @@ export const exitJoin = 70;
 
 /** Exit codes that mean that the member's data is unusable (src/server/errors.ts). */
 const destroyedCodes: ReadonlyMap<number, string> = new Map([
-  [70, "its volume is empty"],
+  [70, "its volume is empty, or its node has not mounted the disk"],
   [73, "part of its data is missing"],
   [75, "its engine and log do not belong together"],
-  [76, "its volume was emptied"],
+  [76, "its volume is empty, or its node has not mounted the disk"],
   [77, "its data is damaged"],
   [78, "its volume holds foreign data"],
 ]);
