@@ -1,6 +1,10 @@
 /** What users, clients and other workloads do to a cluster. */
 
-import { quantityBytes, storageSize } from "../../../src/operator/cluster/objects/index.ts";
+import {
+  memoryLimitMiB,
+  quantityBytes,
+  storageSize,
+} from "../../../src/operator/cluster/objects/index.ts";
 import { harm, votersOf } from "../losses.ts";
 import { largeNodeMiB, type Platform } from "./platform.ts";
 import { serving } from "./rules.ts";
@@ -10,7 +14,12 @@ export type Events = Readonly<Record<string, (world: Platform, pick: Pick) => vo
 
 const slacksMiB = [0, 200, 432, 900, 2000];
 
-const limitMiB = (world: Platform): number => Math.max(...world.podMemories.map((it) => it.limits));
+/**
+ * A rolling change may be held up with a larger limit than any pod has. A LimitRange below that
+ * would refuse every new member, which only the user can mend.
+ */
+const limitMiB = (world: Platform): number =>
+  Math.max(memoryLimitMiB(world.cluster) ?? 0, ...world.podMemories.map((it) => it.limits));
 
 export function makeRoom(world: Platform): void {
   world.policy = {};
