@@ -111,7 +111,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "half-of-a-revision-counts",
-    seed: "bare/turns/mutant/135",
+    seed: "bare/turns/mutant/151",
     // See src/storage/backend/DESIGN.md#write-order.
     breaks: "a write in many turns takes effect as a whole, after a crash too",
     file: "server/apply/state-machine.ts",
