@@ -9,7 +9,7 @@ import {
 } from "../operator/types/index.ts";
 import { pause } from "../ports/index.ts";
 import type { CommandContext } from "./context.ts";
-import { durationText } from "./status/table.ts";
+import { durationText, hanging } from "./status/table.ts";
 
 const pollIntervalMs = 1000;
 /** Without a terminal there is no bar, and the progress is printed as a line this often. */
@@ -91,7 +91,7 @@ export class Output implements Disposable {
     this.#printed.add(text);
     this.#clearBar();
     const seconds = (this.#context.clock.nowMs() - this.#startedMs) / 1000;
-    this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${text}\n`);
+    this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${hanging(text, 8)}\n`);
   }
 
   progress(progress: WorkProgress | undefined): void {

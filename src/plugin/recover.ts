@@ -20,7 +20,7 @@ import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type ProgressReporter } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
 import { activityOf, problemLinesOf } from "./spec-changes.ts";
-import { describeIncident } from "./status/describe.ts";
+import { describeIncident, recoveryPreface } from "./status/describe.ts";
 
 /** Changes nothing unless --incident has the ID of the open incident. */
 export async function recover(line: CommandLine, context: CommandContext): Promise<number> {
@@ -62,8 +62,7 @@ function advice(namespace: string, name: string, incident: Incident): string {
     return "\nThe operator offers no recovery now: see docs/runbooks/quorum-lost.md\n";
   }
   return `
-Nothing was changed. First try to bring back the Stopped and Unreachable members, which loses no data.
-If you cannot, this command recovers from one disk. Writes that only the others held are lost for good:
+Nothing was changed. ${recoveryPreface(incident)}
 
   kubectl quoin -n ${namespace} recover ${name} --incident=${incident.id} --wait
 `;

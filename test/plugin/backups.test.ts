@@ -380,4 +380,5 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
 test("a restore's advice to take another name has the plugin's flag", () => {
   const advice = inResourceTerms("To restore that, set --cluster=shop/orders.");
   assert.match(inFlagTerms(advice), / --source-cluster=shop\/orders\.$/);
+  assert.equal(inFlagTerms("source.history: 85d4 has the state"), "--history=85d4 has the state");
 });

@@ -2,7 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { EtcdBackup, EtcdBackupSchedule } from "../../src/operator/types/index.ts";
+import type {
+  EtcdBackup,
+  EtcdBackupSchedule,
+  EtcdCluster,
+} from "../../src/operator/types/index.ts";
 import { describeCluster } from "../../src/plugin/status/describe.ts";
 import { after, formed } from "../operator/retire/rig.ts";
 import { World } from "../operator/world.ts";
@@ -107,5 +111,27 @@ test("an incident's message is shown once, also beside a cause", (t) => {
     const indented = cluster.status!.incident!.message.replaceAll("\n", `\n${" ".repeat(15)}`);
     assert.equal(text.split(indented).length, 2, text);
     assert.equal(text.split("so writes fail").length, 2, text);
+    assert.doesNotMatch(text, /bring back the Stopped/, "no such member is left");
   }
+});
+
+test("a side whose step has begun is not told to wait for another one", () => {
+  const { cluster, nowMs } = formed();
+  const shown = (spec: object, status: object): string => {
+    const side = {
+      ...cluster,
+      metadata: { namespace: "dr", name: "a" },
+      spec: { ...cluster.spec, pair: { sides: ["shop/a", "dr/a"], primary: "dr/a", ...spec } },
+      status: { clusterToken: "0123456789", ...status },
+    } as EtcdCluster;
+    return describeCluster({ cluster: side, schedules: [], backups: [], restores: [] }, nowMs);
+  };
+  const standby = { standby: { state: "Failing" } };
+  assert.match(shown({}, standby), /Takes over/);
+  assert.doesNotMatch(shown({ consent: "promote-01234567" }, standby), /Takes over/);
+  const conditions = [
+    { type: "Superseded", status: "True", reason: "SuccessorFound", message: "" },
+  ];
+  assert.match(shown({}, { conditions }), /if you run/);
+  assert.doesNotMatch(shown({}, { conditions, demotion: { phase: "BackingUp" } }), /if you run/);
 });

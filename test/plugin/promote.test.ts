@@ -53,6 +53,7 @@ test("after an ordinary disaster, --force names the unarchived writes and asks n
   const { code, printed, written } = await promote("--force", standbyWith(held));
   assert.deepEqual([code, written], [0, forced]);
   assert.match(printed, /not archived.*revision 40.*2026-01-01T00:00:00Z/);
+  assert.match(printed, /If the storage.*archived or not/);
 });
 
 test("--force says that archived writes are lost too, unless the standby follows", async () => {

@@ -337,7 +337,8 @@ export const inFlagTerms = (message: string): string =>
       "to a Secret, and name that in",
     )
     .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET")
-    .replaceAll("source.location.cluster: ", "--source-cluster=");
+    .replaceAll("source.location.cluster: ", "--source-cluster=")
+    .replaceAll("source.history: ", "--history=");
 
 const restoreReporter: ProgressReporter<EtcdRestore> = {
   lines: ({ status }) =>

@@ -5,6 +5,7 @@
  */
 import {
   type ClusterStandby,
+  consentsTo,
   type EtcdBackupSchedule,
   type EtcdCluster,
   isPrimary,
@@ -65,7 +66,10 @@ function sourceText(standby: ClusterStandby, nowMs: number): string {
 
 /** The handover that a standby's spec waits for, in words. */
 export function awaitedHandover(cluster: EtcdCluster): string | undefined {
-  if (cluster.spec.pair) return isPrimary(cluster) ? "a handover" : undefined;
+  if (cluster.spec.pair) {
+    const isPromoted = consentsTo("promote", cluster) || consentsTo("force", cluster);
+    return isPrimary(cluster) && !isPromoted ? "a handover" : undefined;
+  }
   const { takeOver } = cluster.spec.bootstrap?.restore?.standby ?? {};
   return takeOver && `handover ${takeOver}`;
 }

@@ -235,6 +235,15 @@ export function describeIncident(current: Incident, nowMs: number): string {
   return head + indent(list);
 }
 
+/** What stands above the command that consents to a recovery. */
+export function recoveryPreface({ members }: Incident): string {
+  const mayReturn = members.some(({ state }) => state === "Stopped" || state === "Unreachable");
+  const subject = mayReturn
+    ? "First try to bring back the Stopped and Unreachable members, which loses no data.\nIf you cannot, this command"
+    : "This command";
+  return `${subject} recovers from one disk. Writes that only the others held are lost for good:`;
+}
+
 /** Shows the command that lets the operator recover from the survivor alone. */
 function consentOf(
   namespace: string,
@@ -247,8 +256,7 @@ function consentOf(
   if (current.survivor === undefined) return "";
   const patch = JSON.stringify({ spec: { quorumRecovery: { incident: current.id } } });
   return [
-    "  First try to bring back the Stopped and Unreachable members, which loses no data. If you cannot,",
-    "  this command recovers from the survivor alone. Writes that only the others held are lost for good:",
+    `  ${hanging(recoveryPreface(current), 2)}`,
     "",
     `    kubectl -n ${namespace} patch etcdcluster ${name} --type=merge -p '${patch}'`,
     "",

@@ -34,6 +34,7 @@ export function handoverWork(cluster: EtcdCluster): string[] {
   const { phase, standby = "its standby" } = cluster.status?.handover ?? {};
   const follow = (successor: string): string =>
     `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
+  if (cluster.status?.demotion !== undefined) return ["stop the members, and become a standby"];
   // After a reopening, this side may have the clients' writes. So the operator's own advice is shown, and not "become a standby".
   if (lastReopening(cluster) !== undefined && isSuperseded(cluster))
     return [conditionOf(cluster, "Superseded")?.message ?? ""];
