@@ -1081,7 +1081,7 @@ spec:
                       description: Every write that was acknowledged before this time can be restored. On an idle cluster it runs ahead of lastRestorableTime.
                       type: string
                       format: date-time
-                    lagSeconds: {type: integer, format: int64, description: "The age of completeTime. It is absent while the cluster is hibernated."}
+                    lagSeconds: {type: integer, format: int64, description: "The age of completeTime. It is absent while the cluster is hibernated, has handed over or is a standby."}
                     lastRevision: {type: integer, format: int64}
                     verifiedBaseTime: {type: string, format: date-time, description: "The time of this history's newest verified base."}
                     gaps:

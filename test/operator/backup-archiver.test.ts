@@ -193,6 +193,18 @@ test("a changed Secret replaces the pod, and a missing one does not", () => {
   assert.equal(stepAt("8", { ...saving, upkeepProblem: "Cannot take a base." }), "apply");
 });
 
+test("the archive of a former source has no lag, which would change the status all the time", () => {
+  const standby = cluster({ standby: { state: "Following" } });
+  const next = { ...following(reporting(report()), observed()), cluster: standby };
+  const { status } = planSchedule(next);
+  assert.deepEqual(
+    [status.archive?.completeTime, status.archive?.lagSeconds],
+    [before(4), undefined],
+  );
+  const later = { ...following(next, next), nowMs: nowMs + 600_000 };
+  assert.deepEqual(planSchedule(later).status, status);
+});
+
 test("a hibernation stops the archiver after the members, and has no lag", () => {
   const running = reporting(report(), { rpoSeconds: 30 });
   const at = (of: EtcdCluster) =>
@@ -323,6 +335,7 @@ test("a new archiver lowers completeTime only if the archive has lost data", () 
   const after = (status: ArchiverStatus) =>
     planSchedule(following(reporting(report()), reporting(status))).status.archive?.completeTime;
   assert.equal(after({ state: "Starting" }), before(4));
+  assert.equal(after({ state: "Starting", history: "h1" }), before(4));
   const { history: _, ...unconnected } = report({ state: "Failing", completeTime: before(200) });
   assert.equal(after(unconnected), before(4));
   assert.equal(after(report({ completeTime: before(200) })), before(4));

@@ -19,6 +19,10 @@ import {
 import type { ObservedSchedule } from "../observe/observe.ts";
 import type { BackupNotice } from "./types.ts";
 
+/** The archive and the backups of such a cluster do not fall further behind. */
+export const takesNoWrites = (cluster: EtcdCluster | undefined): boolean =>
+  isHibernatedOrWaking(cluster) || isHandedOver(cluster) || isStandby(cluster);
+
 /** Undefined without spec.continuous, and before the first report. */
 export function archiveStatus(observed: ObservedSchedule): ArchiveStatus | undefined {
   if (observed.schedule.spec.continuous === undefined) return undefined;
@@ -27,7 +31,7 @@ export function archiveStatus(observed: ObservedSchedule): ArchiveStatus | undef
   known = withEpoch(known, observed);
   known = withOutOfMemory(known, observed);
   if (known === undefined || known.completeTime === undefined) return known;
-  if (isHibernatedOrWaking(observed.cluster) || isHandedOver(observed.cluster)) return known;
+  if (takesNoWrites(observed.cluster)) return known;
   const lagSeconds = Math.max(0, Math.round((observed.nowMs - msOf(known.completeTime)) / 1000));
   return { ...known, lagSeconds };
 }
@@ -106,9 +110,11 @@ function lastKnown({ schedule, archiver, nowMs }: ObservedSchedule): ArchiveStat
   const { state, problem: _problem, ...reported } = archiver?.pod?.status ?? noReport;
   // A new archiver that has not read the storage yet knows less than the stored status, which
   // therefore stays. Once it has read the storage, its report replaces the status: it leaves out
-  // the times that its key cannot restore, and the status must not keep them.
+  // the times that its key cannot restore, and the status must not keep them. While it starts, it
+  // names its history before it has read the times.
   const hasRead =
-    (reported.completeTime ?? reported.history) !== undefined ||
+    reported.completeTime !== undefined ||
+    (reported.history !== undefined && state !== "Starting") ||
     state === "TakingBase" ||
     state === "Archiving";
   if (!hasRead) return schedule.status?.archive && old;

@@ -28,7 +28,7 @@ import {
 } from "../../types/index.ts";
 import { buildCronJob, isCurrent } from "../objects/cron-job.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
-import { archiveStatus } from "./archive-status.ts";
+import { archiveStatus, takesNoWrites } from "./archive-status.ts";
 import { suspectPredicate } from "./reverify.ts";
 import type { PartPlan } from "./types.ts";
 
@@ -79,11 +79,8 @@ export function backupState(observed: ObservedSchedule): BackupState {
   const archiveMs = Date.parse(archiveStatus(observed)?.completeTime ?? "") || 0;
   const isArchiveAhead = archiveMs > backupMs;
   const hasNothing = newest === undefined && !isArchiveAhead;
-  // The backups of a cluster that takes no writes do not fall further behind.
-  const takesNoWrites =
-    isHibernatedOrWaking(cluster) || isHandedOver(cluster) || isStandby(cluster);
   const leftMs =
-    rpoSeconds === undefined || hasNothing || takesNoWrites
+    rpoSeconds === undefined || hasNothing || takesNoWrites(cluster)
       ? Number.POSITIVE_INFINITY
       : Math.max(backupMs, archiveMs) + rpoSeconds * 1000 - nowMs;
   const isRpoExceeded = leftMs <= 0;
