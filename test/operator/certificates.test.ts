@@ -217,3 +217,22 @@ test("plan() names the owner of a Secret whose name it needs, and creates nothin
   assert.equal(world.secrets.size, 1);
   assert.equal(world.services.size, 0);
 });
+
+test("a given server certificate that lacks the members' names is reported while they do not answer", () => {
+  const client = {
+    mode: "Secret",
+    secretRef: { name: "web" },
+    clientSecretRef: { name: "admin" },
+  } as const;
+  const world = new World("a", { ...bare, tls: { client, peer: { mode: "Disabled" } } });
+  const problemsWith = (host: string): string => {
+    for (const name of ["web", "admin"])
+      world.putSecret(world.issuer.issue(name, [host], world.nowMs));
+    for (let steps = 0; steps < 3; steps++) reconcile(world);
+    const randomNames = { token: "token", member: "a-m" };
+    const { problems } = plan(world.observe(), { defaultImage, now: world.now, randomNames });
+    return JSON.stringify(problems);
+  };
+  assert.match(problemsWith("*.b-peer.ns.svc"), /CertificateUnusable.*web.*\*\.a-peer\.ns\.svc/);
+  assert.doesNotMatch(problemsWith("*.a-peer.ns.svc"), /CertificateUnusable/);
+});

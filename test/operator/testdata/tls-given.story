@@ -9,7 +9,7 @@ run
   = members none
   = Secret web does not exist
   = The operator continues once this is corrected.
-give web
+give web *.a-peer.ns.svc
 give admin
 run
   secret a-client copy

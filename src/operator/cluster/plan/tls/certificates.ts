@@ -343,6 +343,24 @@ function peerNameFault(facts: Facts): string | undefined {
   return `Secret ${secret}: its certificate needs the name ${name.replace("member", "*")}, or members refuse each other`;
 }
 
+/**
+ * Reports a given server certificate without the members' names, as in a copy of another cluster's
+ * spec. The operator refuses such members, so they look as if they did not answer.
+ */
+export function serverNameProblem(facts: Facts): Problem | undefined {
+  if (facts.observed.live !== undefined || tlsOf(facts.cluster).client !== "Secret")
+    return undefined;
+  const secret = memberSecretName(facts.cluster, "client");
+  const hosts = secretOf(facts, secret)?.certificate?.hosts;
+  const name = peerHostname(facts.cluster);
+  if (hosts === undefined || matchesHostname(hosts, name)) return undefined;
+  const { message } = explain(
+    `the certificate in Secret ${secret} lacks the name ${name.replace("member", "*")}, so the operator cannot reach the members`,
+    advise`To go on, name a Secret whose certificate has it in spec.tls.client.secretRef, or issue this one again`,
+  );
+  return { reason: "CertificateUnusable", message };
+}
+
 /** Reports a CA Secret that can no longer sign. */
 function brokenAuthority(facts: Facts): string | undefined {
   const { name } = facts.cluster.metadata;
