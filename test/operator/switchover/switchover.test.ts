@@ -358,6 +358,14 @@ test("after a forced promotion the source closes, and stops only once its own wr
   assert.equal(a.cluster.status?.handedOverToken, undefined);
 });
 
+test("a demotion says why the backup of its writes does not start", () => {
+  const a = returned(40);
+  a.backupResult = { phase: "Running", reason: "BackupStuck", message: "exceeded quota" };
+  run(a);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*a-abandoned-.*exceeded quota/);
+  assert.deepEqual([a.serves, a.sets.size], [false, 3]);
+});
+
 test("a source without writes of its own abandons nothing", () => {
   const a = returned(50);
   assert.deepEqual([abandonedBy(a), a.backups.size], [undefined, 0]);

@@ -244,6 +244,11 @@ function backUp(facts: Facts, demotion: Demotion): Plan {
       `backup ${name} has failed: ${message?.replace(/\.$/, "")}`,
       `fix the cause, then delete EtcdBackup ${name} to try again`,
     );
+  if (hasReason(backup?.status, "BackupStuck", "JobRefused"))
+    return blocked(
+      `backup ${name} does not run: ${message?.replace(/\.$/, "")}`,
+      "fix the cause. The backup then starts by itself",
+    );
   if (backup !== undefined)
     return withProgress(waitPlan(reason, `waiting for backup ${name}`, 1_000), progress);
   const schedule = schedules.find(({ metadata }) => metadata.name === demotion.schedule);

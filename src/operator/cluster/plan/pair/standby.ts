@@ -182,7 +182,7 @@ export function standbyWait(facts: Facts, job: string): Plan | undefined {
       )
     : explain(
         facts.observed.standby?.otherHistory?.cause ?? status.problem,
-        advise`${repairRemedy("FixJob", `See the logs of Job ${job}`)}`,
+        advise`To go on without a loss, ${repairRemedy("FixJob", `fix the cause. The logs of Job ${job} have more`)}`,
         ...historyChoices(facts),
         toForce,
       );

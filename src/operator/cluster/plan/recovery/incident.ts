@@ -388,8 +388,8 @@ function outlook(
     isFull &&
       advise`Before you consider a recovery, make room on the full volumes, as problem VolumeFull says`,
     `Recovery would keep ${survivor.name} with its whole log (${logPositionText(survivor)}); ${loss}`,
-    ...promoteInstead(facts),
     offer(facts, incident, mayReturn),
+    ...promoteInstead(facts),
   ];
 }
 

@@ -93,7 +93,7 @@ export function quorumProblem(facts: Facts): Problem {
  */
 function alternative(facts: Facts, transition: Transition): MessageLine {
   const left = facts.members
-    .filter((it) => it.volume?.initialCluster !== undefined)
+    .filter((it) => it.volume?.initialCluster !== undefined && it.name !== transition.survivor)
     .map((it) => it.name);
   if (transition.phase === "PreFlight" || transition.phase === "Switching") return undefined;
   if (left.length === 0) {
