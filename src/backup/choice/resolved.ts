@@ -71,7 +71,10 @@ export const describeStretches = (stretches: readonly ArchiveStretch[]): string 
 
 /** One line of a refusal: the flag that chooses the stretch, and what it has. */
 export function choiceOfStretch(stretch: ArchiveStretch, { clusterID }: ArchivedHistory): string {
-  const keys = keysOf(stretch.bases.at(-1)?.manifest);
+  const base = stretch.bases.at(-1)?.manifest;
+  // A new cluster's first base is empty. "0 keys" would make the user pass over the writes in its log.
+  const isOutgrown = base?.origin?.keys === 0 && stretch.run.revision > base.revision;
+  const keys = isOutgrown ? "" : keysOf(base);
   return `--history=${stretch.history} has cluster ${clusterID} with ${spanOf(stretch)}${keys && `${keys} in its last base`}`;
 }
 

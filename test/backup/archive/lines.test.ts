@@ -94,6 +94,18 @@ test("a revision in two histories needs no choice, unless the second is of a for
   await assert.rejects(reached({ ...original, places: ["there"] }), ambiguous);
 });
 
+test("a refusal calls a history empty only if its log has no write after its empty base", async () => {
+  const { shop, archive } = storage();
+  const emptied = { identity: { id: "b" }, line: { id: "b", since: msOf(40) }, places: ["b"] };
+  await archive({ ...original, keys: 0 }, 0, 60);
+  await archive({ ...emptied, keys: 0 }, 40, 40);
+  await assert.rejects(reach(shop), ({ message }: Error) => {
+    assert.match(message, /revisions 0 to 60 \([^)]*\)[;.]/);
+    assert.match(message, /revisions 40 to 40 \([^)]*\) and 0 keys/);
+    return true;
+  });
+});
+
 test("two histories of one cluster do not count as diverged after the loss of a record", async () => {
   const { memory, shop, archive } = storage();
   const first = await archive(original, 0, 30);
