@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
 import { manifest } from "./backup-records.ts";
-import { requestNamed } from "./restores.ts";
+import { playRestore, requestNamed } from "./restores.ts";
 import { digestOf, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -42,6 +42,35 @@ test("a member that restarts changes no condition, and one that stays down does"
   assert.equal(after(world, 1), "Available Degraded Reconciling");
   world.frozen = false;
   assert.equal(after(world, 1), "Available Ready");
+});
+
+test("a restored cluster is Available while it grows, and an empty one only with all members", () => {
+  const spec = { replicas: 3, storage: { size: "1Gi" } };
+  const empty = new World("a", spec);
+  empty.podsMax = 1;
+  run(empty);
+  assert.equal(conditionOf(empty.cluster, "Available")?.reason, "Bootstrapping");
+  assert.doesNotMatch(after(empty, 0), /Available/);
+
+  const bootstrap = { restore: { source: { backupRef: { name: "b1" } } } };
+  const world = new World("a", { ...spec, bootstrap });
+  world.sightings = new LastAnswers();
+  world.podsMax = 1;
+  playRestore(world, "backup", ["b1"]);
+  playRestore(world, "restores", ["1000000100"]);
+  const phases = new Set<string | undefined>();
+  for (let count = 0; count < 60; count++) {
+    reconcile(world);
+    world.tick();
+    if (conditionOf(world.cluster, "Available")?.status === "True")
+      phases.add(world.cluster.status?.transition?.phase);
+  }
+  assert.deepEqual([...phases], ["Growing"]);
+  assert.equal(conditionOf(world.cluster, "Ready")?.status, "False");
+  kill(world, 1);
+  assert.match(after(world, 0), /Available/, "a restart changes nothing");
+  assert.doesNotMatch(after(world, 15), /Available/);
+  assert.equal(conditionOf(world.cluster, "Available")?.reason, "QuorumLost");
 });
 
 test("a brief outage changes no condition, and does not delay the incident", () => {

@@ -62,7 +62,7 @@ function isOrBecomesStandby(cluster: EtcdCluster): boolean {
 
 /**
  * Whether clients can use the cluster. The first member of a promoted standby serves while the
- * others join, in phase Growing, and so before the cluster is Available.
+ * others join, in phase Growing. An older operator does not call that Available.
  */
 export const serves = (cluster: EtcdCluster): boolean =>
   conditionOf(cluster, "Available")?.status === "True" ||

@@ -16,6 +16,16 @@ import { closedToClientsOutage } from "../pair/report.ts";
 import { standbyStatus } from "../pair/standby.ts";
 
 /**
+ * Clients wait for restored data, and use it as soon as the first member is validated and ready. So
+ * the cluster is Available from then on, as after a restore in place. A cluster that starts empty
+ * waits for all its members, because install scripts take Available for that.
+ */
+function servesRestoredData({ cluster, life, status, healthyVoters }: Facts): boolean {
+  if (life.kind !== "Formed" || status.transition === undefined) return false;
+  return healthyVoters > 0 || conditionOf(cluster, "Available")?.reason === "QuorumHealthy";
+}
+
+/**
  * The first case that applies decides. `bootstrapped` says that the cluster has had all its members
  * once.
  */
@@ -43,9 +53,12 @@ export function availability(
     (facts.life.kind === "Formed" || facts.status.incident !== undefined) &&
     !hasQuorum(facts) &&
     !isBriefOutage(facts);
-  if (!bootstrapped && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum) {
+  const isForming = !bootstrapped && !servesRestoredData(facts);
+  if (isForming && !sharesMembersWithEtcd(facts.cluster) && !hasLostQuorum) {
     const serves = facts.life.kind === "Formed" && facts.observed.live !== undefined;
-    const note = serves ? "; the cluster serves, and is Available once all have joined" : "";
+    const isEmpty = facts.status.transition === undefined;
+    const note =
+      serves && isEmpty ? "; the cluster serves, and is Available once all have joined" : "";
     return { value: false, reason: "Bootstrapping", message: ready + note };
   }
   // The cluster serves no client on purpose: it is hibernated, or closed so that a standby can take
