@@ -185,7 +185,7 @@ test(
       const { status } = await backups.schedule("ticking");
       return status?.consecutiveFailures === 1 && status.conditions?.[0];
     });
-    assert.match(ready.message, /wrong-key, failed: AccessDenied/);
+    assert.match(ready.message, /wrong-key, failed\.?\nAccessDenied/);
     assert.deepEqual(await artifacts("tick/"), before);
     await s3.putSecret(namespace);
     await backups.runNow("ticking", "right-key");
@@ -257,7 +257,7 @@ test(
     await backups.begin("stale", { destination: s3.destination(bucket, "stale") });
     const { status } = await backups.succeeded("stale");
     assert.equal(status?.possiblyStale, true);
-    assert.match(status?.message ?? "", /had no quorum.*keep older backups/);
+    assert.match(status?.message ?? "", /had no quorum.*Keep older backups/);
     await backups.kubectl("scale", "statefulset", ...stopped, "--replicas=1");
     await cluster.patch({ paused: false });
     await cluster.settled(3);

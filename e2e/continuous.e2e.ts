@@ -89,7 +89,9 @@ test(
       await backups.kubectl("delete", "pod", (await backups.archiver("all")).metadata.name);
       await backups.readiness("all", "False ArchiverStuck");
       const table = await backups.kubectl("get", "etcdbackupschedule", "-o=wide");
-      assert.match(table, /False +ArchiverStuck .*limits.memory.*spec.job.resources/);
+      assert.match(table, /False +ArchiverStuck .*gets no pod/);
+      const described = await backups.kubectl("describe", "etcdbackupschedule", "all");
+      assert.match(described, /limits.memory.*\n.*spec.job.resources/);
       assert.match(await listedCluster(), /all:ArchiverStuck +\d/);
       await patch({
         job: {

@@ -34,7 +34,8 @@ export async function checkInstallation(
     const findings = await runChecks(options, api, leader);
     const isPassing = findings.every((it) => it.ok);
     if (isPassing || signal.aborted || clock.nowMs() >= deadlineMs) {
-      for (const { ok, text } of findings) stdout(`${ok ? "ok     " : "FAILED "} ${text}\n`);
+      for (const { ok, text } of findings)
+        stdout(`${ok ? "ok     " : "FAILED "} ${text.replaceAll("\n", "\n        ")}\n`);
       return isPassing ? 0 : 1;
     }
     await pause(clock, 1000, signal);

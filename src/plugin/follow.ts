@@ -1,4 +1,6 @@
 /** Implements `--wait`: polls an object and prints its progress until it ends. */
+
+import { printable } from "../lib/text/printable.ts";
 import { type KubeError, orUndefined, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
@@ -91,7 +93,7 @@ export class Output implements Disposable {
     this.#printed.add(text);
     this.#clearBar();
     const seconds = (this.#context.clock.nowMs() - this.#startedMs) / 1000;
-    this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${hanging(text, 8)}\n`);
+    this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${hanging(printable(text), 8)}\n`);
   }
 
   progress(progress: WorkProgress | undefined): void {

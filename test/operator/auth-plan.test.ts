@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthController } from "../../src/operator/auth/controller.ts";
-import { planAuth } from "../../src/operator/auth/plan/plan.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
 import { describeUsers } from "../../src/plugin/status/users.ts";
 import { AuthWorld, emptyStore, hourMs } from "./auth-world.ts";
 import { backup } from "./backup-records.ts";
+import { planAuth } from "./status/checked-plans.ts";
 
 const password = { type: "Password" } as const;
 
@@ -33,7 +33,7 @@ test("authentication goes on last, and only when every certificate name has a us
     'creating user "app"',
     "writing Secret app-credentials with a new certificate",
   ]);
-  assert.match(world.status.message ?? "", /^EtcdUser app .*create .*EtcdRole/);
+  assert.match(world.status.message ?? "", /^EtcdUser app .*no role "app".* users a$/s);
   world.role("app", { permissions: [{ access: "Read", prefix: "/app/" }] });
   assert.deepEqual(world.run(), [
     'creating role "app"',

@@ -5,7 +5,6 @@ import { AuthStore } from "../../src/core/auth/index.ts";
 import { fromLatin1, toLatin1 } from "../../src/lib/bytes/bytes.ts";
 import { describeStep } from "../../src/operator/auth/act.ts";
 import { encodeFields, passwordOf } from "../../src/operator/auth/objects.ts";
-import { planAuth } from "../../src/operator/auth/plan/plan.ts";
 import type { AuthStep, ObservedAuth } from "../../src/operator/auth/plan/types.ts";
 import { textOf } from "../../src/operator/cluster/observe/index.ts";
 import type { AuthChange, AuthPage, LoginResult } from "../../src/operator/etcd/index.ts";
@@ -20,6 +19,7 @@ import {
   type TlsMode,
 } from "../../src/operator/types/index.ts";
 import { type Issued, issueLeaf, makeAuthority } from "../../src/pki/index.ts";
+import { planAuth } from "./status/checked-plans.ts";
 
 export const hourMs = 3_600_000;
 const accesses = ["READ", "WRITE", "READWRITE"] as const;

@@ -16,7 +16,6 @@ import { loggedStatus } from "../../src/operator/backup/observe/archiver-log.ts"
 import { keysSafeFromExpiry } from "../../src/operator/backup/observe/in-use.ts";
 import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
 import { planArchiver } from "../../src/operator/backup/plan/archiver.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { podSelector } from "../../src/operator/cluster/objects/index.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
 import {
@@ -37,6 +36,7 @@ import {
   observedSchedule,
   schedule,
 } from "./backup-records.ts";
+import { planSchedule } from "./status/checked-plans.ts";
 
 type Spec = Partial<EtcdBackupScheduleSpec>;
 
@@ -410,7 +410,7 @@ test("times that the archiver no longer reports do not stay, and a lag names its
   const spec = { rpoSeconds: 30 };
   const first = reporting(report({ completeTime: before(100) }), spec);
   const [ready] = planSchedule(first).status.conditions ?? [];
-  assert.ok(ready?.message.endsWith(`allows: the archive ends at ${before(100)}`), ready?.message);
+  assert.ok(ready?.message.includes(`\nThe archive ends at ${before(100)}`), ready?.message);
   for (const state of ["TakingBase", "Archiving", "Failing"] as const) {
     const { archive } = planSchedule(following(first, reporting({ state, history: "h1" }))).status;
     assert.deepEqual(archive, { history: "h1" });
@@ -498,5 +498,5 @@ test("a base that keeps killing the archiver stays a problem across the restarts
 
 test("what the archive holds is a sentence of its own after an archiver's problem", () => {
   const { status } = planSchedule(reporting(report({ state: "Failing", problem: "No bucket." })));
-  assert.match(JSON.stringify(status?.conditions), /; the archive holds/);
+  assert.match(JSON.stringify(status?.conditions), /No bucket\.\\nSo far, the archive holds/);
 });

@@ -6,8 +6,6 @@ import { buildCronJob, buildImmediate } from "../../src/operator/backup/objects/
 import { buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import { finalizer } from "../../src/operator/backup/objects/names.ts";
 import type { ObservedBackup } from "../../src/operator/backup/observe/observe.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { buildLastBackup, finalBackupFinalizer } from "../../src/operator/cluster/objects/index.ts";
 import { planFinalBackup } from "../../src/operator/cluster/plan/final-backup.ts";
 import { type EtcdBackupSchedule, optionsOf } from "../../src/operator/types/index.ts";
@@ -22,6 +20,7 @@ import {
   schedule,
   success,
 } from "./backup-records.ts";
+import { planBackup, planSchedule } from "./status/checked-plans.ts";
 
 const encryption = { recipients: ["age1a"] };
 const mark = { "quoin.dev/encrypted": "true" };
@@ -138,7 +137,10 @@ test("status says for whom a backup is encrypted, and how it was opened", () => 
 test("an image that does not know a flag is named as too old", () => {
   const report = { ...failure("InvalidConfig"), message: "Unknown option '--encrypt-to'" };
   const { message } = plan({ job: job({ state: "failed", report }) }).status;
-  assert.match(message ?? "", /^upgrade the cluster's image.*Nothing was stored.*--encrypt-to/);
+  assert.match(
+    message ?? "",
+    /too old.*Nothing was stored.*--encrypt-to.*upgrade the cluster's image/s,
+  );
 });
 
 test("no backup starts before a bootstrap restore has latched the cluster's id", () => {
@@ -163,10 +165,13 @@ test("a schedule names the applied safeguards that it lacks, and keeps running",
     );
   const { status, step } = planOf(schedule());
   assert.equal(step, undefined);
-  const lost = /set it: spec.destination.s3.kmsKeyID, spec.lock, spec.copy\. .* definitions/;
+  const lost = /set it: spec.destination.s3.kmsKeyID, spec.lock, spec.copy\.\n- .* definitions/;
   assert.match(status.conditions?.[0]?.message ?? "", lost);
   const whole = planOf(schedule({ destination, lock, copy: { destination } }));
-  assert.equal(whole.status.conditions?.[0]?.message, "this schedule has no verified backup yet");
+  assert.equal(
+    whole.status.conditions?.[0]?.message,
+    "this schedule has no verified backup yet\n- To back up now, run kubectl -n shop create job --from=cronjob/nightly-backup nightly-$(date +%s)",
+  );
 });
 
 test("a lock reaches the Job, and a deletion leaves the artifact until the lock ends", () => {

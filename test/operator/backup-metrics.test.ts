@@ -5,13 +5,13 @@ import { test } from "node:test";
 import { BackupController } from "../../src/operator/backup/controller.ts";
 import { showEndedBackup } from "../../src/operator/backup/metrics.ts";
 import { labelSchedule } from "../../src/operator/backup/objects/names.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import { ClusterController } from "../../src/operator/cluster/controller.ts";
 import { createMetrics } from "../../src/operator/metrics.ts";
 import type { ControllerOptions } from "../../src/operator/reconcile.ts";
 import { annotationRecord, recordText } from "../../src/operator/record.ts";
 import { KubeError, type Wait } from "../../src/operator/runtime/index.ts";
 import { ago, backup, cluster, image, nowMs } from "./backup-records.ts";
+import { planBackup } from "./status/checked-plans.ts";
 
 function rig() {
   const metrics = createMetrics(

@@ -6,9 +6,9 @@ import { test } from "node:test";
 import { stringify } from "yaml";
 import { buildCronJob, buildImmediate } from "../../src/operator/backup/objects/cron-job.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import type { EtcdBackupScheduleSpec } from "../../src/operator/types/index.ts";
 import { backup, cluster, job, nowMs, schedule, success } from "./backup-records.ts";
+import { planBackup } from "./status/checked-plans.ts";
 
 const full: Partial<EtcdBackupScheduleSpec> = {
   destination: {

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ObservedBackup, reduceJob } from "../../src/operator/backup/observe/observe.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import type { Job, Pod } from "../../src/operator/types/index.ts";
 import { ago, backup, cluster, failure, job, manifest, nowMs, success } from "./backup-records.ts";
+import { planBackup } from "./status/checked-plans.ts";
 
 const observed = (change: Partial<ObservedBackup> = {}): ObservedBackup => ({
   backup: backup(),
@@ -71,7 +71,7 @@ test("planBackup() warns that a backup without a quorum may lack writes", () => 
   const { status, notice } = plan({ job: job({ state: "complete", report }) });
   assert.equal(status.possiblyStale, true);
   assert.equal(notice?.type, "Warning");
-  assert.match(notice?.message ?? "", /keep older backups/);
+  assert.match(notice?.message ?? "", /Keep older backups/);
 });
 
 test("planBackup() passes on the Job's warning, with fields in place of flags", () => {
@@ -95,7 +95,7 @@ test("planBackup() never calls a Job without a report a success", () => {
   const adopted = { annotations: { "quoin.dev/job-uid": "x" } };
   assert.equal(told({ backup: backup({}, {}, adopted) }), "Unknown ResultUnknown");
   const { status } = plan({ job: job({ ...failed, exitMessage: "OOMKilled" }) });
-  assert.match(status.message ?? "", /OOMKilled.*Earlier backups are untouched.*take another/);
+  assert.match(status.message ?? "", /OOMKilled.*Earlier backups are untouched.*take another/s);
   assert.equal(status.conditions?.[0]?.status, "Unknown");
 });
 
@@ -146,7 +146,7 @@ test("planBackup() keeps a finalizer only for deletionPolicy Delete, and removes
   const failed = job({ state: "failed", report: failure("AccessDenied") });
   const left = plan({ backup: going, deleteJob: failed });
   assert.deepEqual(left.step, { kind: "hold", hasFinalizer: false });
-  assert.match(left.notice?.message ?? "", /s3:\/\/b\/p.*was not deleted.*it was AccessDenied/);
+  assert.match(left.notice?.message ?? "", /s3:\/\/b\/p.*was not deleted.*it was AccessDenied/s);
   const old = backup(spec, stored, { ...held, deletionTimestamp: ago(1) });
   assert.deepEqual(plan({ backup: old }).step, { kind: "hold", hasFinalizer: false });
 });
@@ -159,7 +159,7 @@ test("planBackup() deletes no artifact that a running restore uses", () => {
   const late = backup(spec, stored, { ...held, deletionTimestamp: ago(1) });
   const { step, notice } = plan({ backup: late, inUse });
   assert.deepEqual(step, { kind: "hold", hasFinalizer: false });
-  assert.match(notice?.message ?? "", /was not deleted.*EtcdRestore r1 is using it/);
+  assert.match(notice?.message ?? "", /was not deleted.*EtcdRestore r1 is using it/s);
   const other = [{ uri: "s3://b/p/shop/demo/other.db", by: "EtcdRestore r1" }];
   assert.equal(plan({ backup: backup(spec, stored, doomed), inUse: other }).step?.kind, "create");
 });

@@ -5,9 +5,9 @@ import { test } from "node:test";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
 import { mayDelete } from "../../src/operator/backup/objects/jobs.ts";
 import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import type { EtcdBackup, EtcdBackupScheduleSpec } from "../../src/operator/types/index.ts";
 import { ago, backup, cluster, done, observedSchedule, schedule } from "./backup-records.ts";
+import { planSchedule } from "./status/checked-plans.ts";
 
 const plan = (change: Partial<ObservedSchedule> = {}) => planSchedule(observedSchedule(change));
 
@@ -176,7 +176,7 @@ test("BackupReady says what can be restored and what went wrong", () => {
   const p = steady({ rpoSeconds: 3600, suspend: true }, backups);
   assert.match(messageOf(p), /lose .*rpoSeconds \(3600\)/);
   assert.match(messageOf(p), new RegExp(`\\ba holds [^;]*${ago(25)}`));
-  assert.match(messageOf(p), /c, failed \(2 in a row\): BucketMissing: no such bucket/);
+  assert.match(messageOf(p), /c, failed \(2 in a row\)\.\nBucketMissing: no such bucket/);
   assert.match(messageOf(p), /spec.suspend is true/);
   assert.equal(p.status.consecutiveFailures, 2);
   assert.equal(p.status.lastVerifiedBackup, "a");

@@ -12,7 +12,6 @@ import {
   type ObservedSchedule,
   observeSchedule,
 } from "../../src/operator/backup/observe/observe.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";
 import {
   type EtcdBackup,
@@ -34,6 +33,7 @@ import {
   observedSchedule,
   schedule,
 } from "./backup-records.ts";
+import { planSchedule } from "./status/checked-plans.ts";
 
 const keyAt = (hours: number): string => `shop/demo/${ago(hours).replace(/[-:]/g, "")}-00000000.db`;
 
@@ -251,7 +251,7 @@ test("a copy whose pod does not start is given up, and at once if its spec is ou
   assert.equal(stuck({}).step, undefined);
   for (const { status, step } of [stuck({ startTime: ago(0.1) }), stuck({ digest: "old" })]) {
     assert.deepEqual([told(status, "Copied"), step?.kind], ["False CopyFailed", "delete"]);
-    assert.match(status.copy?.message ?? "", /\bpod .*: no Secret/);
+    assert.match(status.copy?.message ?? "", /\bpod .*: no Secret/s);
   }
 });
 

@@ -3,10 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildCronJob, buildImmediate } from "../../src/operator/backup/objects/cron-job.ts";
-import { backupRecord, planBackup } from "../../src/operator/backup/plan/backup.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
+import { backupRecord } from "../../src/operator/backup/plan/backup.ts";
 import { annotationRecord, recordText } from "../../src/operator/record.ts";
-import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import {
   apiVersion,
   type Condition,
@@ -18,6 +16,7 @@ import {
 } from "../../src/operator/types/index.ts";
 import { AuthWorld } from "./auth-world.ts";
 import * as records from "./backup-records.ts";
+import { planBackup, planRestore, planSchedule } from "./status/checked-plans.ts";
 
 /** What a namespace restore creates. */
 function copyOf<T extends KubeObject>(object: T, record?: string, name = object.metadata.name): T {
@@ -174,7 +173,7 @@ test("an outage before an adoption does not make the restore skip its safety bac
   const adopted = { conditions: [unavailable as Condition] };
   const ready = { ...request, status: restorePlan(request).status };
   const waiting = { ...request, status: restorePlan(ready, adopted).status };
-  assert.match(waiting.status.message ?? "", /\b5 minutes.*adopted.*spec.safetyBackup.skip/);
+  assert.match(waiting.status.message ?? "", /\b5 minutes.*adopted.*spec.safetyBackup.skip/s);
   assert.equal(restorePlan(waiting, { ...adopted, leader: "demo-a" }).make?.kind, "EtcdBackup");
   assert.equal(restorePlan(waiting, adopted, records.ago(-0.08)).status.phase, "SafetyBackup");
   assert.equal(restorePlan(waiting, adopted, records.ago(-0.1)).status.phase, "Restoring");

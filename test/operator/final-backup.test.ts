@@ -56,7 +56,10 @@ test("the deletion of a hibernated cluster wakes it, unless it is paused or has 
     const paused = { ...cluster, spec: { ...cluster.spec, paused: true } };
     const { step, wakes, notice } = plan({ cluster: paused, schedule: schedule() });
     assert.deepEqual([step, wakes], [undefined, undefined]);
-    assert.match(notice?.message ?? "", /remove spec.paused.*remove spec.finalBackup$/s);
+    assert.match(
+      notice?.message ?? "",
+      /remove spec.paused.*remove spec.finalBackup \(this loses /s,
+    );
   }
 });
 

@@ -3,8 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
-import { planSchedule } from "../../src/operator/backup/plan/schedule.ts";
 import { isOpen } from "../../src/operator/cluster/plan/facts/maintenance-windows.ts";
 import {
   conditionOf,
@@ -14,6 +12,7 @@ import {
 } from "../../src/operator/types/index.ts";
 import * as records from "./backup-records.ts";
 import { harm } from "./losses.ts";
+import { planBackup, planSchedule } from "./status/checked-plans.ts";
 import { digestOf, now, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 

@@ -5,11 +5,9 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Steps } from "../../src/backup/job.ts";
 import { createLogger } from "../../src/io/index.ts";
-import { planBackup } from "../../src/operator/backup/plan/backup.ts";
 import { ClusterController } from "../../src/operator/cluster/controller.ts";
 import { readJobProgress } from "../../src/operator/cluster/observe/index.ts";
 import { progressIn } from "../../src/operator/cluster/observe/workloads/job-progress.ts";
-import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";
 import {
   apiVersion,
@@ -25,6 +23,7 @@ import type { CommandContext } from "../../src/plugin/context.ts";
 import { follow, Output } from "../../src/plugin/follow.ts";
 import * as records from "./backup-records.ts";
 import { ManualClock } from "./manual-clock.ts";
+import { planBackup, planRestore } from "./status/checked-plans.ts";
 
 const mebibyte = 2 ** 20;
 const status = { containerStatuses: [{ name: "quoin", state: { running: {} } }] };
@@ -168,7 +167,8 @@ test("--wait prints the figures every ten seconds, and each reason once", async 
     "+0s     the Job is running",
     "+0s     upload: 20.0 MiB of 400.0 MiB, 5 %, about 30 s left",
     "+10s    upload: 220.0 MiB of 400.0 MiB, 55 %, about 30 s left",
-    "+15s    the Job's pod does not start: Evicted",
+    "+15s    the Job's pod does not start",
+    "        Cause: Evicted.",
   ]);
 });
 
@@ -196,7 +196,8 @@ test("--wait draws a bar on a terminal, and leaves only the lines behind", async
   const left = text.split("\n").map((line) => line.split("\r\x1b[K").at(-1));
   assert.deepEqual(left, [
     "+0s     the Job is running",
-    "+15s    the Job's pod does not start: Evicted",
+    "+15s    the Job's pod does not start",
+    "        Cause: Evicted.",
     "",
   ]);
 });

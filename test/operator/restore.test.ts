@@ -9,7 +9,6 @@ import {
   type SourceFault,
 } from "../../src/operator/cluster/observe/recovery/source.ts";
 import type { ObservedRestore } from "../../src/operator/restore/observe.ts";
-import { planRestore } from "../../src/operator/restore/plan/plan.ts";
 import {
   apiVersion,
   type Condition,
@@ -20,6 +19,7 @@ import {
   type EtcdRestoreStatus,
   type Transition,
 } from "../../src/operator/types/index.ts";
+import { planRestore } from "./status/checked-plans.ts";
 
 const location = { s3: { bucket: "b", prefix: "p" }, key: "shop/db/1.db", checksum: "sha256:1" };
 const source = { location, uri: "s3://b/p/shop/db/1.db", revision: 5 };
@@ -85,10 +85,10 @@ const found = { kind: "found", source } as const;
 test("planRestore() waits for the cluster and the backup, and says that nothing was changed", () => {
   const alone = play({ restore: restoreOf(), resolution: found });
   assert.equal(alone.phase, "PreFlight");
-  assert.match(alone.message, /no EtcdCluster db .*mode NewCluster.*Nothing was changed/);
+  assert.match(alone.message, /no EtcdCluster db .*Nothing was changed.*mode NewCluster/s);
   const missing = { kind: "missing", reason: "BackupNotFound", message: "no such" } as const;
   const waiting = play({ restore: restoreOf(), cluster: clusterOf(), resolution: missing });
-  assert.match(waiting.message, /BackupNotFound: no such.*Nothing was changed/);
+  assert.match(waiting.message, /BackupNotFound: no such.*Nothing was changed/s);
   const unfit = { kind: "unfit", reason: "BackupFailed", message: "is Failed" } as const;
   assert.equal(
     play({ restore: restoreOf(), cluster: clusterOf(), resolution: unfit }).phase,
@@ -106,7 +106,7 @@ test("planRestore() fails in place when the source stays missing, so that no lat
   for (const reason of ["BackupDeleted", "ScheduleNotFound", "BackupNotFound"] as const) {
     assert.equal(statusAt("2026-01-01T00:00:29Z", reason).phase, "PreFlight");
     const failed = statusAt(later, reason);
-    assert.match(failed.message ?? "", new RegExp(`^${reason}: none. Nothing was changed`));
+    assert.match(failed.message ?? "", new RegExp(`^${reason}: none\nNothing was changed`));
     const arrived = play({ restore: restoreOf(failed), cluster: clusterOf(), resolution: found });
     assert.deepEqual([arrived.phase, arrived.make], ["Failed", undefined]);
     const copy = restoreOf(undefined, { mode: "NewCluster" });
@@ -152,7 +152,7 @@ test("planRestore() takes a safety backup before the restore, unless the cluster
   assert.equal(at("Running").phase, "SafetyBackup");
   assert.equal(at("Succeeded").phase, "Restoring");
   assert.equal(at("Failed").phase, "Failed");
-  assert.match(at("Failed").message, /no room.*Nothing was changed/);
+  assert.match(at("Failed").message, /no room.*Nothing was changed/s);
   const skip = restoreOf(undefined, { safetyBackup: { skip: true } });
   assert.equal(play({ restore: skip, cluster: answering, resolution: found }).phase, "Restoring");
   const alien = { ...made, status: { phase: "Succeeded" } } as EtcdBackup;
@@ -161,7 +161,7 @@ test("planRestore() takes a safety backup before the restore, unless the cluster
   const foreign = { ...alien, metadata: { ...made.metadata, annotations: {} } };
   assert.match(
     play({ restore, cluster: answering, safety: foreign }).message,
-    /EtcdBackup \S+ exists.*delete/,
+    /EtcdBackup \S+ exists.*delete/s,
   );
 });
 
@@ -194,7 +194,7 @@ test("planRestore() restores a cluster once for a name, whoever applies the requ
     assert.deepEqual([same.phase, same.make], ["Completed", undefined]);
     assert.match(
       same.message,
-      /restored EtcdCluster db at 2026.*Nothing was changed.*another name/,
+      /restored EtcdCluster db at 2026.*Nothing was changed.*another name/s,
     );
     const other = { ...source, location: { ...location, key: "shop/db/2.db" }, uri: "s3://b/2" };
     const elsewhere = { kind: "found", source: other } as const;
@@ -245,18 +245,18 @@ test("planRestore() copies the cluster's transition, with the times of all phase
   assert.equal(end.requeueMs, undefined);
   assert.equal(end.status.conditions?.[0]?.status, "True");
   const paused = planRestore({ restore: before, cluster: clusterOf({}, { paused: true }), now });
-  assert.match(paused.status.message ?? "", /waiting.*spec\.paused/);
+  assert.match(paused.status.message ?? "", /remove spec\.paused/);
 });
 
 test("planRestore() refuses a second request, and a cluster made again under the same name", () => {
   const other = clusterOf({ transition: transition({ request: "shop/r0/u" }) });
   const late = play({ restore: restoreOf(), cluster: other, resolution: found });
   assert.equal(late.phase, "Rejected");
-  assert.match(late.message, /wait for restore shop\/r0\/u of this cluster/);
+  assert.match(late.message, /restore shop\/r0\/u is under way/);
   const preparing = restoreOf({ source, phase: "SafetyBackup" });
   const early = play({ restore: restoreOf(), cluster: clusterOf(), resolution: found, preparing });
   assert.equal(early.phase, "Rejected");
-  assert.match(early.message, /wait for restore .* \(SafetyBackup\)/);
+  assert.match(early.message, /restore \S+ is under way \(SafetyBackup\)/);
   const again = restoreOf({ source, targetUID: "u-older", phase: "Restoring" });
   assert.match(play({ restore: again, cluster: clusterOf() }).message, /deleted and created again/);
   const taken = restoreOf({ source, targetUID: "u-db", phase: "Growing", newClusterToken: "t2" });
@@ -400,7 +400,7 @@ test("an encrypted source never gets a safety backup in plain text", () => {
   const cluster = clusterOf({ conditions: available("True") });
   const refused = play({ restore, cluster });
   assert.deepEqual([refused.phase, refused.make], ["Failed", undefined]);
-  assert.match(refused.message, /^KeyMissing: .*identitySecretRef/);
+  assert.match(refused.message, /^KeyMissing: .*identitySecretRef/s);
   const inheritedEncryption = { recipients: ["age1x"] };
   const safety = play({ restore, cluster, inheritedEncryption }).make as EtcdBackup;
   assert.deepEqual(safety.spec.encryption, inheritedEncryption);

@@ -39,7 +39,10 @@ test("a damaged backup and a failed copy are shown, and the backup does not coun
     restores: [],
   };
   const text = describeCluster(view, Date.parse("2026-01-01T00:01:00Z"));
-  assert.match(text, /daily: one is damaged \(.*backup-damaged.*\n {2}daily: no such bucket/);
+  assert.match(
+    text,
+    /daily: BackupDamaged: one is damaged\n.*backup-damaged.*\n {2}daily: CopyFailed: no such bucket/,
+  );
   assert.doesNotMatch(text, /all is well/);
   assert.match(text, /second .* SUSPECT/);
   assert.match(text, /the newest verified is 40s old/);

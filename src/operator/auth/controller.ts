@@ -28,6 +28,8 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
+  explain,
+  explainStop,
   isControlledBy,
   type KubeObject,
   resources,
@@ -102,7 +104,10 @@ export class AuthController implements KindController<EtcdCluster> {
 
   async reconcileMissing(namespace: string, name: string, signal: AbortSignal): Promise<void> {
     const { users, roles } = await listResources(this.#options.cache, namespace, name, signal);
-    const message = `create EtcdCluster ${name}: it does not exist in namespace ${namespace}`;
+    const message = explainStop(
+      `there is no EtcdCluster ${name} in namespace ${namespace}`,
+      `create EtcdCluster ${name}`,
+    );
     for (const subject of [...users, ...roles]) {
       const secretName = (subject as EtcdUser).status?.secretName;
       const summary = reconciling("ClusterNotFound", message);
@@ -222,7 +227,8 @@ export class AuthController implements KindController<EtcdCluster> {
       } catch (error) {
         metrics.steps.inc({ kind: step.kind, result: "error" });
         if (isConflict(error) || signal.aborted) throw error;
-        const text = `${note}: ${messageOf(error)}`.slice(0, 1_000);
+        const cause = `Cause: ${messageOf(error).slice(0, 800)}`;
+        const { message: text } = explain(`${note} has failed`, cause);
         logger.warn("step failed", { step: step.kind, detail: text });
         const reason = "StepFailed";
         events.record(subject, { type: "Warning", reason, action: step.kind, note: text });

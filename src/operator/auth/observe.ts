@@ -57,6 +57,7 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
+  explainStop,
   isClosed,
   isHibernatedOrWaking,
   type Job,
@@ -124,7 +125,10 @@ export async function listResources(
     return { users, roles };
   } catch (error) {
     if (!isNotFound(error) && !isForbidden(error)) throw error;
-    const message = `apply this operator's install.yaml, or helm upgrade: it cannot list EtcdUsers and EtcdRoles (${messageOf(error)})`;
+    const message = explainStop(
+      `the operator cannot list EtcdUsers and EtcdRoles. Cause: ${messageOf(error)}`,
+      "apply this operator's install.yaml, or helm upgrade",
+    );
     return { users: [], roles: [], listProblem: { reason: "DefinitionOutdated", message } };
   }
 }

@@ -24,6 +24,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
+  explain,
   isDegrading,
   isFinal,
   isHandedOver,
@@ -365,7 +366,10 @@ export class ClusterController implements KindController<EtcdCluster> {
     const dropped = await droppedFields(api, cluster, latches, signal);
     metrics.cluster.showDefinition(cluster, { isOutdated: dropped.length > 0 });
     if (dropped.length > 0) {
-      const note = `${outdatedMessage(`it drops ${dropped.join(", ")}`)}. Until then the operator does not manage this cluster. Do not edit it: any write deletes the fields of spec and status that the definition lacks`;
+      const { message: note } = explain(
+        outdatedMessage(`it drops ${dropped.join(", ")}`),
+        "Meanwhile the operator does not manage this cluster. Do not edit it: any write deletes the fields of spec and status that the definition lacks",
+      );
       if (this.#isNewMessage(cluster, note))
         logger.error("the definition is outdated", { detail: note });
       events.record(cluster, {

@@ -13,6 +13,7 @@ import {
   definitionName,
   type EtcdCluster,
   type EtcdClusterStatus,
+  explainStop,
   kind,
   lifeOf,
   resources,
@@ -97,7 +98,10 @@ export function isStoredAs(
 }
 
 export const outdatedMessage = (detail: string): string =>
-  `apply this operator's definition ${definitionName} (crds/quoin.dev_etcdclusters.yaml, or helm upgrade): the installed one is older (${detail})`;
+  explainStop(
+    `the installed definition ${definitionName} is older than this operator. Cause: ${detail}`,
+    "apply this operator's definition (crds/quoin.dev_etcdclusters.yaml, or helm upgrade)",
+  );
 
 /** The fields of `set` that a write of status would drop, found by a dry run. */
 export async function droppedFields(

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../ports/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import { actSignal, KubeError, mayAct, type ReconcileResult, timeText } from "../runtime/index.ts";
-import { type EtcdCluster, importFinalizer, resources } from "../types/index.ts";
+import { type EtcdCluster, explainStop, importFinalizer, resources } from "../types/index.ts";
 import { setFinalizer } from "./act/act.ts";
 import { isStoredAs } from "./definition.ts";
 import { finalBackupFinalizer } from "./objects/index.ts";
@@ -93,7 +93,10 @@ const notReleased = (why: string): FinalBackupPlan => ({
   notice: {
     type: "Warning",
     reason: "StepFailed",
-    message: `remove the finalizer ${finalBackupFinalizer} by hand: ${why}`,
+    message: explainStop(
+      `the operator cannot remove its finalizer. Cause: ${why}`,
+      `remove the finalizer ${finalBackupFinalizer} by hand`,
+    ),
   },
 });
 

@@ -16,6 +16,8 @@ import {
   type EtcdBackup,
   type EtcdCluster,
   type EtcdRestore,
+  explain,
+  explainStop,
   hasTarget,
   type KubeObject,
   releaseWith,
@@ -44,12 +46,15 @@ export async function failIfPointIsDropped(
     "dryRun",
   );
   if (tried.status?.source?.point !== undefined) return plan;
-  const message = `${olderDefinition("EtcdRestore")}. Nothing was changed.`;
+  const { message } = explain(olderDefinition("EtcdRestore"), "Nothing was changed");
   return { ...plan, status: inPhase(restore, "Failed", message, timeText(clock.wallMs())) };
 }
 
 const olderDefinition = (kind: string): string =>
-  `the archived log would not be replayed, because the installed ${kind} definition is too old: apply the definitions of ${releaseWith("the source's target")}, then create a new EtcdRestore`;
+  explainStop(
+    `the archived log would not be replayed, because the installed ${kind} definition is too old`,
+    `apply the definitions of ${releaseWith("the source's target")}, then create a new EtcdRestore`,
+  );
 
 /** Writes status if it changed. A new phase is also logged and recorded as an Event. */
 export async function writeStatus(
@@ -102,14 +107,17 @@ export async function act(
   }
   if (make === undefined) return;
   const fail = async (why: string): Promise<void> => {
-    const message = `${why}. Nothing was changed.`;
+    const { message } = explain(why, "Nothing was changed");
     const status = inPhase(restore, "Failed", message, timeText(context.clock.wallMs()));
     await writeStatus(restore, { status }, logger, context, signal);
   };
   try {
     if (await losesEncryption(make, context, signal)) {
       return await fail(
-        "the safety backup would not be encrypted, because the installed EtcdBackup definition has no spec.encryption: apply this operator's definitions, then create a new EtcdRestore",
+        explainStop(
+          "the safety backup would not be encrypted, because the installed EtcdBackup definition has no spec.encryption",
+          "apply this operator's definitions, then create a new EtcdRestore",
+        ),
       );
     }
     if (await losesTarget(make, context, signal)) return await fail(olderDefinition(make.kind));
@@ -124,7 +132,9 @@ export async function act(
     // A quota or a policy refuses a Job with 403.
     const refusals = make.kind === resources.jobs.kind ? [403, 422] : [422];
     if (!(error instanceof KubeError) || !refusals.includes(error.status)) throw error;
-    await fail(`the API server refuses ${make.kind} ${make.metadata.name}: ${error.message}`);
+    await fail(
+      `the API server refuses ${make.kind} ${make.metadata.name}. Cause: ${error.message}`,
+    );
   }
 }
 

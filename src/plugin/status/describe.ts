@@ -1,4 +1,5 @@
 /** Formats the detailed status of one cluster. */
+import { printable } from "../../lib/text/printable.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
@@ -75,7 +76,8 @@ export function describeCluster(view: ClusterView, nowMs: number): string {
     backups(view, nowMs),
     restores(view.restores, nowMs),
   ];
-  return sections.filter((section) => section !== "").join("\n");
+  // Messages quote pods, which may print anything.
+  return printable(sections.filter((section) => section !== "").join("\n"));
 }
 
 function summary(cluster: EtcdCluster, nowMs: number): string {
@@ -281,7 +283,9 @@ function schedules(all: readonly EtcdBackupSchedule[], nowMs: number): string {
   const problems = all.flatMap((schedule) =>
     scheduleProblems(schedule).map(({ reason, message }) => {
       const runbook = runbookOf("schedule", reason);
-      return `  ${schedule.metadata.name}: ${hanging(message, 4)}${runbook === undefined ? "" : ` (${runbook})`}\n`;
+      const text = `${schedule.metadata.name}: ${reason}: ${message}`;
+      // The message may end with a command to copy, so the runbook gets its own line.
+      return `  ${hanging(runbook === undefined ? text : `${text}\nRunbook: ${runbook}`, 4)}\n`;
     }),
   );
   return list + problems.join("");

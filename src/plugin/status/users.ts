@@ -14,7 +14,7 @@ import {
 import { readCluster, readReferring } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
-import { age, indent, jsonLine, table } from "./table.ts";
+import { age, hanging, indent, jsonLine, table } from "./table.ts";
 
 /** Reads only Kubernetes objects, so it needs no access to Secrets or members. */
 export async function users(line: CommandLine, context: CommandContext): Promise<number> {
@@ -108,12 +108,14 @@ export function describeUsers(
   ]);
   const problems = [...etcdUsers, ...roles].flatMap((object) => {
     const problem = problemOf(object);
-    return problem === undefined ? [] : [`${object.kind} ${object.metadata.name}: ${problem}\n`];
+    return problem === undefined
+      ? []
+      : [`${object.kind} ${object.metadata.name}: ${hanging(problem, 2)}\n`];
   });
   const since = clientsSince === undefined ? "" : ` (recorded for ${age(clientsSince, nowMs)})`;
   return [
     `Authentication is ${state} (spec.auth.enabled is ${asked})\n`,
-    message === undefined ? "" : indent(`${reason}: ${message}\n`),
+    message === undefined ? "" : indent(`${reason}: ${hanging(message, 2)}\n`),
     section("Users", ["NAME", "TYPE", "ROLES", "SECRET", "STATE"], [...userRows, ...others]),
     section("Roles", ["NAME", "PERMISSIONS", "STATE"], roleRows),
     section(

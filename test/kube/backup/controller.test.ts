@@ -199,7 +199,7 @@ test("an EtcdBackupSchedule makes a CronJob, adopts its Jobs, keeps its history 
     const schedule = await getSchedule("nightly");
     return ready(schedule) === "False LastBackupFailed" && schedule;
   });
-  assert.match(failing.status?.conditions?.[0]?.message ?? "", /bad, failed: BucketMissing/);
+  assert.match(failing.status?.conditions?.[0]?.message ?? "", /bad, failed\.?\nBucketMissing/);
   assert.equal(failing.status?.consecutiveFailures, 1);
   // A pass that read the schedule before it was suspended may have reported the failure.
   await until("the CronJob to be suspended", async () => {

@@ -80,7 +80,7 @@ async function assertReported(metricsPort: number): Promise<void> {
   const view = { cluster: await getCluster("usual"), schedules: [], backups: [], restores: [] };
   assert.match(describeCluster(view, Date.now()), /WARNING.*definition-outdated.md/);
   const { text } = await check(operatorToken, true);
-  assert.match(text, /^FAILED +apply .*etcdclusters.quoin.dev.*status.tls/m);
+  assert.match(text, /^FAILED .*etcdclusters.quoin.dev.*\n.*status.tls.*\n.* apply /m);
 }
 
 test("under an older definition nothing is written, and the new one heals without a restart", {

@@ -89,7 +89,7 @@ test("a cluster that adopts grown volumes keeps their sizes, and a class that ca
   await degraded(name, "True StepFailed");
   assert.match(
     JSON.stringify((await getCluster(name)).status),
-    /cannot grow to 2Gi.*maxSize back to 1Gi/,
+    /cannot grow to 2Gi.*maxSize back to 1Gi/s,
   );
   await until("the volume's record", async () =>
     (await owned<Volume>(resources.volumes, name))

@@ -106,7 +106,7 @@ async function settings(): Promise<void> {
 async function refused(): Promise<void> {
   await using _operator = startOperator(["--leader-elect=false"]);
   await edit("open", { clientService: { loadBalancerClass: "example.com/b" } });
-  const stuck = await refusal(/^Service open-client .* spec.clientService: .*may not change/);
+  const stuck = await refusal(/^Service open-client .* spec.clientService\n.*may not change/);
   assert.equal(condition(stuck, "Ready"), "False ServiceRefused");
   const { selector } = (await service("open-client")).spec ?? {};
   await api.patch(resources.services, "default", "open-client", { spec: { selector: { a: "b" } } });
@@ -115,12 +115,12 @@ async function refused(): Promise<void> {
   assert.deepEqual((await service("open-client")).spec?.selector, selector);
 
   await edit("open", { clientService: { loadBalancerClass: "example.com/a" } });
-  await refusal(/^Service open-member-1 .*already allocated/);
+  await refusal(/^Service open-member-1 .*already allocated/s);
   const metadata = { name: "open-member-1", namespace: "default" };
   const spec = { ports: [{ port: 1 }] };
   await api.create(resources.services, { apiVersion: "v1", kind: "Service", metadata, spec });
   await edit("open", { memberServices: { nodePorts: [30901] } });
-  await refusal(/^Service open-member-1 .*does not control it/);
+  await refusal(/^Service open-member-1 .*does not control it/s);
   assert.equal((await service("open-member-1")).spec?.ports?.[0]?.port, 1);
   await api.delete(resources.services, "default", "open-member-1");
   await edit("open", { memberServices: { nodePorts: [30901, 30902] } });

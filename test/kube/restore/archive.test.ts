@@ -151,7 +151,7 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   assert.match((await quoin("status spare")).text, /STANDBY of prod\/db: Starting/);
   assert.match((await quoin("hibernate on spare")).text, /is a standby/);
   const inPlace = "restore spare --in-place --location=s3://backups/a.db --name=over --wait";
-  assert.match((await quoin(inPlace)).text, /Rejected: .*it is a standby/);
+  assert.match((await quoin(inPlace)).text, /Rejected: .*spare is a standby/);
 
   const asked = await quoin("promote spare");
   assert.match(`${asked.code} ${asked.text}`, /^0 .*Warning: No EtcdBackupSchedule [^\n]*spare/s);

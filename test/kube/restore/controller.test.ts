@@ -107,7 +107,7 @@ test("a cluster is restored in place: a new incarnation, the old volumes kept, t
   await api.create(resources.etcdRestores, restoreOf("db", "r2"));
   const second = await reaches("r2", "Rejected");
   assert.ok(isTrueForCurrentSpec(begun, "Reconciling") && isTrueForCurrentSpec(second, "Stalled"));
-  assert.match(second.status?.message ?? "", /wait .*restore default\/r1\/.*only one/);
+  assert.match(second.status?.message ?? "", /^only one .*restore default\/r1\//);
   await api.delete(resources.etcdRestores, "default", "r1");
   restoreEnding = succeeding;
   const over = await until("the transition to be over", async () => {
@@ -252,7 +252,7 @@ test("a new cluster is made from a backup, and outlives the request", {
   });
   await storeBackup("nightly");
   await until("the wrong credentials to be told", async () => {
-    return (await getRestore("r6")).status?.message?.includes("AccessDenied: No good\n");
+    return (await getRestore("r6")).status?.message?.includes("AccessDenied: No good");
   });
   assert.equal(condition(await getCluster("copy"), "Degraded"), "True RestoreFailed");
   restoreEnding = succeeding;

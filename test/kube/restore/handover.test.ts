@@ -87,7 +87,7 @@ test("a cluster hands over, becomes a standby and takes over again", { skip }, a
   await api.create(resources.etcdRestores, makeRestore(name, { clusterRef }));
   await until("a rejected restore", async () => {
     const { status } = await api.get<EtcdRestore>(resources.etcdRestores, "default", name);
-    return status?.phase === "Rejected" && status.message?.includes("it is closed");
+    return status?.phase === "Rejected" && status.message?.includes("is closed");
   });
 
   endings.set("seed-job", (pod: Pod) =>

@@ -111,7 +111,7 @@ test("an EtcdRestore finds the backups of a schedule that was created again", {
   const clusterSpec = { replicas: 1, storage: { size: "1Gi" } };
   const misspelt = { ...fresh, clusterSpec: { ...clusterSpec, image: { pullSecrets: "a" } } };
   await api.create(resources.etcdRestores, makeRestore("misspelt", misspelt));
-  await restoreWith("misspelt", /^Failed .*refuses spec.clusterSpec.*pullSecrets/);
+  await restoreWith("misspelt", /^Failed .*refuses spec.clusterSpec.*pullSecrets/s);
 
   await api.create(resources.etcdRestores, makeRestore("new", { ...fresh, clusterSpec }));
   assert.equal((await restoreWith("new", /^Completed/)).status?.source?.uri, `s3://backups/${key}`);
@@ -136,7 +136,7 @@ test("an EtcdRestore finds the backups of a schedule that was created again", {
   const inPlace = { clusterRef, source: { location: { s3 } }, revisionBump };
   answer(() => fails("AmbiguousSource"));
   await api.create(resources.etcdRestores, makeRestore("unclear", inPlace));
-  const failed = await restoreWith("unclear", /^Failed AmbiguousSource: .*Nothing was changed/);
+  const failed = await restoreWith("unclear", /^Failed AmbiguousSource: .*Nothing was changed/s);
   assert.equal(failed.status?.safetyBackup, undefined);
   await noLookUps("lost");
 

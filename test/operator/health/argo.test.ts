@@ -66,7 +66,7 @@ test("Argo CD's health check agrees with the operator's status", () => {
   run(world);
   world.edit({ hibernation: { enabled: true } });
   run(world);
-  assert.match(health(world), /^Healthy: .*spec.hibernation.enabled/);
+  assert.match(health(world), /^Healthy: .*spec.hibernation.enabled/s);
   world.edit({ hibernation: { enabled: false } });
   run(world);
   for (const name of [...world.pods.keys()].slice(0, 2)) harm(world, name, "emptied");

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planAuth } from "../../../src/operator/auth/plan/plan.ts";
 import {
   type EtcdRole,
   type EtcdUser,
@@ -12,6 +11,7 @@ import {
 import { AuthWorld } from "../auth-world.ts";
 import type { Side } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
+import { planAuth } from "../status/checked-plans.ts";
 import { reconcile } from "../story.ts";
 import { World } from "../world.ts";
 import { type Release, resting, unfinished } from "./states.ts";

@@ -1,8 +1,6 @@
 // What the real plans write into the status of each kind, while the cluster rests and while it does not.
 
 import assert from "node:assert/strict";
-import { planAuth } from "../../../src/operator/auth/plan/plan.ts";
-import { planSchedule } from "../../../src/operator/backup/plan/schedule.ts";
 import {
   type CronJob,
   type Deployment,
@@ -16,6 +14,7 @@ import {
 import { AuthWorld } from "../auth-world.ts";
 import { observedSchedule, schedule } from "../backup-records.ts";
 import { manifest, Pair } from "../pair/pair.ts";
+import { planAuth, planSchedule } from "../status/checked-plans.ts";
 import { run } from "../story.ts";
 import { SharedStorage, Site, standbySpec } from "../switchover/site.ts";
 

@@ -17,7 +17,6 @@ import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
 import { act, failIfPointIsDropped } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
 import { observeRestore } from "../../../src/operator/restore/observe.ts";
-import { planRestore } from "../../../src/operator/restore/plan/plan.ts";
 import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
 import {
   apiVersion,
@@ -27,6 +26,7 @@ import {
   type KubeObject,
 } from "../../../src/operator/types/index.ts";
 import { backup, cluster, failure, nowMs, schedule, success } from "../backup-records.ts";
+import { planRestore } from "../status/checked-plans.ts";
 
 const storage = { s3: { bucket: "b", prefix: "p" } };
 const target = cluster({ clusterToken: "t" });
@@ -113,10 +113,10 @@ test("in place, a lookup fails in bounded time and takes no later backup", async
   const { later } = await begin(request(), target);
   const unreachable = { report: failure("DestinationUnreachable") };
   for (const [seconds, state, outcome] of [
-    [1, { report: failure("AmbiguousSource") }, /^Failed AmbiguousSource: .*Nothing was changed/],
+    [1, { report: failure("AmbiguousSource") }, /^Failed AmbiguousSource: .*Nothing was changed/s],
     [299, unreachable, /^PreFlight DestinationUnreachable/],
-    [300, unreachable, /^Failed .*\b5 minutes.*DestinationUnreachable/],
-    [300, { stuck: "ErrImagePull" }, /^Failed .*ErrImagePull/],
+    [300, unreachable, /^Failed .*\b5 minutes.*DestinationUnreachable/s],
+    [300, { stuck: "ErrImagePull" }, /^Failed .*ErrImagePull/s],
     [99, { report: success({ startTime: after(30) }) }, /^PreFlight found/],
     [99, { report: success({ startTime: after(31) }) }, /^Failed .* after this request/],
   ] as const) {
@@ -175,7 +175,7 @@ test("an encrypted file without a private key fails with the Job's list of recip
   const { status } = later(1, {
     report: { ...failure("KeyMissing"), message: "It is for age1x." },
   });
-  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: It is for age1x. /);
+  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: It is for age1x\n/);
   assert.equal(
     (await observe(request({ source, ...keysOf("k") }), target)).resolution?.kind,
     "found",
@@ -245,7 +245,7 @@ test("a request that was left in Git does not overtake a new cluster's search fo
   const restore = { source: { location: storage }, ifNoBackup: "StartEmpty" } as const;
   const old = request({ source: { location: { ...storage, key: "old.db" } } });
   for (const [status, wanted] of [
-    [{ seed: "a" }, /^Rejected wait for spec.bootstrap.restore/],
+    [{ seed: "a" }, /^Rejected .* spec.bootstrap.restore is under way/],
     [{ seed: "a", startedEmpty: "bootstrap/1" }, /^PreFlight found/],
     [{ seed: "a", clusterID: "c1" }, /^PreFlight found/],
     [{}, /^PreFlight found/],
@@ -315,7 +315,7 @@ test("the lookup's warning stays in the request's message to the end", async () 
     message: "restored",
   } as const;
   const restored = { ...target, status: { ...target.status, transition } };
-  assert.equal(planRestore(await observe(found, restored)).status.message, `restored. ${warning}`);
+  assert.equal(planRestore(await observe(found, restored)).status.message, `restored\n${warning}`);
 });
 
 test("a schedule's backup does not silently stand in for its newer archive", async () => {
@@ -323,7 +323,7 @@ test("a schedule's backup does not silently stand in for its newer archive", asy
   const { later } = await begin(ofSchedule(), target, archiving);
   const { status } = later(40, { report: success({ startTime: after(-3600) }) });
   assert.deepEqual([status.phase, status.source], ["Failed", undefined]);
-  assert.match(status.message ?? "", /archive reaches .* image \S+ .*backupRef/);
+  assert.match(status.message ?? "", /archive reaches .* image \S+ .*backupRef/s);
   assert.ok(later(40, { report: success({ startTime: after(-4) }) }).status.source);
 });
 
@@ -376,7 +376,7 @@ test("an encrypted archive without a private key fails before the safety backup"
   const encryption = { recipients: ["age1x"] };
   const report = { ...success({ encryption }), point };
   const { status } = (await begin(request(), target)).later(1, { report });
-  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: .*age1x/);
+  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: .*age1x/s);
   assert.ok((await begin(request(keysOf("k")), target)).later(1, { report }).status.source);
 });
 
@@ -388,9 +388,13 @@ test("a refused target and an old image fail the request before its safety backu
     [
       "TargetUnavailable",
       "Try 10:00, or set --history.",
-      /Try 10:00, or set source.history. Nothing/,
+      /Try 10:00, or set source.history\nNothing/,
     ],
-    ["InvalidConfig", "Unknown option '--history'", /too old .* archive. Use Quoin 0.3 or later/],
+    [
+      "InvalidConfig",
+      "Unknown option '--history'",
+      /too old .* archive\n.*use Quoin 0.3 or later/s,
+    ],
   ] as const) {
     const { status, make } = later(1, { report: { ...failure(reason), message } });
     assert.deepEqual([status.phase, status.source, make], ["Failed", undefined, undefined]);

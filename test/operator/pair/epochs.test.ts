@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
-import { problemSuffix } from "../../../src/operator/restore/plan/types.ts";
+import { withClusterProblem } from "../../../src/operator/restore/plan/types.ts";
 import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
 import { describePair } from "../../../src/plugin/status/handover.ts";
 import { harm } from "../losses.ts";
@@ -405,7 +405,7 @@ test("a restore that a promotion has overtaken shows the choices in its EtcdRest
   await promote(pair, "promote");
   restoreInPlace(site);
   await pair.wait(30);
-  const shown = problemSuffix(site.cluster, site.cluster.status?.transition);
+  const shown = withClusterProblem("validating", site.cluster, site.cluster.status?.transition);
   assert.equal(site.cluster.status?.transition?.phase, "Validating");
   assert.ok(shown.includes(pair.advised(a, "follow") ?? assert.fail(pair.report)), shown);
   pair.consent(b, pair.advised(a, "follow"));

@@ -53,7 +53,7 @@ function assertEachReturns(world: Platform, operator: Operator): void {
 for (const zones of ["xxx", "xxy"]) {
   test(`the example for production strands no member if its first nodes are in ${zones}`, () => {
     const [world, operator] = production({ machines: nodesIn(zones) });
-    assert.match(told(world, "Ready"), /^False .*topology spread/);
+    assert.match(told(world, "Ready"), /^False .*topology spread/s);
     world.machines.push(...nodesIn("yz", "late"));
     operator.settle();
     assertEachReturns(world, operator);

@@ -7,27 +7,34 @@ import type { Plan } from "../../../src/operator/cluster/plan/index.ts";
 import {
   type EtcdCluster,
   firstLine,
+  namesLoss,
   type Remedy,
   remedyText,
 } from "../../../src/operator/types/index.ts";
 
 const summaryLengthMax = 200;
 const verbs =
-  "add|apply|check|choose|correct|create|delete|find|fix|give|let|look|make|move|name|put|raise|remove|replace|restore|run|set|upgrade|use";
-/** An order at the start of the line, or after its colon. "create Pod" is Kubernetes' own text. */
-const order = new RegExp(`(^|: )(${verbs}) (?!Pod )`);
-const namesLoss = (line: string): boolean => /\(this loses |accept the loss of /.test(line);
+  "add|apply|check|choose|correct|create|delete|find|fix|give|let|look|make|move|name|put|raise|remove|replace|restore|run|set|shorten|upgrade|use|wake";
+/** An order at the start of the line or of a clause. "create Pod" is Kubernetes' own text. */
+const order = new RegExp(`(^|[:;] )(${verbs}) (?!Pod )`);
+const deletesData =
+  /(?<!not )delete (its |the |this )?(pvc|volume|cluster|EtcdCluster|successor|Secret|user)\b(?!'s)/;
 /** An indented line continues its choice. */
 const choicesOf = (message: string): string[] => message.match(/^- .*(\n {2}.*)*/gm) ?? [];
 
-/** The first rule that the message of a problem breaks. */
+/** The first rule that the message breaks. */
 export function brokenRule(message: string): string | undefined {
   const summary = firstLine(message);
   if (/\. [A-Z]/.test(summary)) return "the first line has several sentences";
   if (summary.length > summaryLengthMax) return "the first line is too long";
-  if (order.test(summary) || summary.includes("kubectl ")) return "the first line gives advice";
+  if (order.test(summary) || /(?<!the last )kubectl /.test(summary))
+    return "the first line gives advice";
   const choices = choicesOf(message);
   const rest = choices.reduce((text, choice) => text.replace(choice, ""), message);
+  if (choices.length > 0 && !message.endsWith(choices.join("\n"))) return "a fact follows a choice";
+  if (choices.some((it) => deletesData.test(it) && !namesLoss(it) && !it.includes("loses no ")))
+    return "a choice deletes data and does not say what is lost";
+  if (new Set(choices).size < choices.length) return "a choice is offered twice";
   if (namesLoss(rest)) return "a step that loses data is outside a choice";
   if (
     choices
@@ -48,11 +55,22 @@ function applies(remedy: Remedy, { spec }: EtcdCluster): boolean {
   return !Object.keys(remedy.set).some((path) => foreign.test(path));
 }
 
+export function checkMessage({
+  reason,
+  message = "",
+}: {
+  reason?: string;
+  message?: string;
+}): void {
+  const broken = brokenRule(message);
+  if (broken !== undefined) assert.fail(`${reason}: ${broken}:\n${message}`);
+}
+
 export function checkMessages(cluster: EtcdCluster, { remedies = [] }: Plan): void {
   const { problems = [], conditions = [] } = cluster.status ?? {};
+  conditions.filter(({ type }) => type === "StorageReady").forEach(checkMessage);
   for (const { reason, message } of problems) {
-    const broken = brokenRule(message);
-    if (broken !== undefined) assert.fail(`${reason}: ${broken}:\n${message}`);
+    checkMessage({ reason, message });
     // NoProgress quotes what the operator waits for, which may be another problem's summary. In the
     // models, that of PodRefused is only Kubernetes' refusal, which other problems may quote too.
     const embedded = problems.find(

@@ -9,15 +9,19 @@ import {
   commandRemedy,
   editRemedy,
   explain,
+  factsOf,
   inResourceTerms,
 } from "../../../src/operator/types/index.ts";
+import { describeCluster } from "../../../src/plugin/status/describe.ts";
+import * as records from "../backup-records.ts";
+import { planSchedule } from "./checked-plans.ts";
 import { brokenRule } from "./message-rules.ts";
 
 test("a message has one sentence, then its facts, then its choices with the safe one first", () => {
   const promote = commandRemedy("dr/a", ["promote"], "some writes");
   const wake = editRemedy({ "spec.paused": null });
   const { message, remedies } = explain(
-    "The Job failed. It said\nno.",
+    "The Job failed. It said\n no.",
     advise`To go on, ${promote}\nThen move the clients`,
     false,
     "Nothing was changed",
@@ -35,6 +39,35 @@ test("a message has one sentence, then its facts, then its choices with the safe
   assert.equal(brokenRule(message), undefined);
 });
 
+test("lines that are added to a finished message take their places in it", () => {
+  const drop = editRemedy({ "spec.a": null }, "some writes");
+  const { message: finished } = explain("it is down", "Nothing was changed", advise`Or ${drop}`);
+  const { message } = explain(finished, advise`To go on, wait\nThen look`, "It is paused");
+  assert.deepEqual(message.split("\n"), [
+    "it is down",
+    "Nothing was changed.",
+    "It is paused.",
+    "- To go on, wait",
+    "  Then look",
+    "- Or remove spec.a (this loses some writes)",
+  ]);
+  assert.equal(explain(message).message, message);
+  assert.equal(factsOf(message), "it is down. Nothing was changed. It is paused.");
+});
+
+test("the plugin leaves a schedule's command to copy, and shows a pod's escape codes as text", () => {
+  const owner = { apiVersion: "v1", kind: "x", name: "nightly", uid: "s-uid", controller: true };
+  const metadata = { name: "nightly-backup", ownerReferences: [owner] };
+  const failed = records.backup({}, { phase: "Failed", message: "it said \x1b[2J" });
+  const observed = records.observedSchedule({ cronJob: { metadata } as never, backups: [failed] });
+  const schedule = { ...observed.schedule, status: planSchedule(observed).status };
+  const view = { cluster: records.cluster(), schedules: [schedule], backups: [], restores: [] };
+  const shown = describeCluster(view, records.nowMs);
+  assert.match(shown, /nightly: NeverBackedUp: /);
+  assert.match(shown, /--from=cronjob\/nightly-backup \S+ \+%s\)\n +Runbook: /);
+  assert.match(shown, /it said \\x1b\[2J/);
+});
+
 test("the models notice each broken rule", () => {
   for (const [message, rule] of [
     ["it is down. It stays down", /several sentences/],
@@ -42,6 +75,10 @@ test("the models notice each broken rule", () => {
     ["it is down\nSet a to b (this loses c).", /outside a choice/],
     ["it is down\n- Set a (this loses c), or b (this loses d)", /share a line/],
     ["it is down\n- Set a to b (this loses c)\n- Wait", /loses nothing follows/],
+    ["it is down; raise the limit", /gives advice/],
+    ["it is down\n- Wait\nIt is paused.", /fact follows/],
+    ["it is down\n- To go on, delete its volume", /what is lost/],
+    ["it is down\n- Wait\n- Wait", /twice/],
   ] as const)
     assert.match(brokenRule(message) ?? "", rule);
 });

@@ -6,7 +6,6 @@ import { parseOptions } from "../../../rigs/backup-options.ts";
 import { type ArchiverStatus, handoverStatusMessage } from "../../../src/backup/index.ts";
 import { archiverReplicas } from "../../../src/operator/backup/objects/archiver.ts";
 import { isSuspended } from "../../../src/operator/backup/objects/cron-job.ts";
-import { planSchedule } from "../../../src/operator/backup/plan/schedule.ts";
 import {
   buildHandoverJob,
   finalBackupFinalizer,
@@ -20,6 +19,7 @@ import {
   isIdleWithCluster,
 } from "../../../src/operator/types/index.ts";
 import { ago, cluster, done, image, observedSchedule, schedule } from "../backup-records.ts";
+import { planSchedule } from "../status/checked-plans.ts";
 
 const handover: ClusterHandover = {
   id: "x",

@@ -28,7 +28,8 @@ run
   apply StatefulSet a-m64
   = Available=True(QuorumHealthy) Progressing=True(ScalingUp) Degraded=True(MemberStuck) Reconciling
   = members a-m2* a-m46~! a-m64!
-  = a-m64: Unschedulable
+  = a-m64 does not start
+  = Cause: Unschedulable.
 
 # The change is taken back: nothing is left of either.
 edit {replicas: 1}
@@ -63,7 +64,8 @@ run
   apply StatefulSet a-m137
   = Available=True(QuorumHealthy) Progressing=True(ScalingUp) Degraded=True(MemberStuck) Reconciling
   = members a-m119~! a-m137! a-m2*
-  = a-m137: Unschedulable
+  = a-m137 does not start
+  = Cause: Unschedulable.
 room 3
 run
   memberPromote a-m119

@@ -64,5 +64,5 @@ run
   = members a-m2! a-m36! a-m54!
   = Recovering from incident token9, in phase Validating
   = Now: a-m108 has its data: starting it alone to validate it.
-  = - No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place
+  = - No other disk is left. If the survivor's disk or node fails permanently, accept the loss of all writes that no backup has, and delete its volume claim. The recovery then fails, and a backup can be restored in place
   = recovery Validating: a-m108 has its data: starting it alone to validate it

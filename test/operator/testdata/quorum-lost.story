@@ -54,9 +54,9 @@ run
   = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
   = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
   = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = spec.quorumRecovery quotes incident guess, which is not the present one. Incident token9 needs its own consent.
   = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token9
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token9"}}}'
-  = spec.quorumRecovery quotes incident guess, which is not the present one; the present one is token9, and nothing is done.
 consent
 run
   latch recoveredIncidents={} transition=Recovery/PreFlight

@@ -63,9 +63,9 @@ run
   = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
   = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
   = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = spec.quorumRecovery quotes incident token9, which was used already. Incident token1 needs its own consent.
   = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
-  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done.
   = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume could not be attached and read in time; it may be alive), log up to term 2 index 10, revision 5; restore a backup
 wait 25
 run
@@ -75,7 +75,7 @@ run
   = Destroyed: a-m2 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost), a-m36 (its volume claim is gone; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
   = Answering: a-m54 (log up to term 2 index 10, revision 5; read now).
   = Recovery would keep a-m54 with its whole log (log up to term 2 index 10, revision 5); writes that only the others held would be lost, but no such write is known.
+  = spec.quorumRecovery quotes incident token9, which was used already. Incident token1 needs its own consent.
   = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
-  = spec.quorumRecovery quotes incident token9, which was used already and works once; the present one is token1, and nothing is done.
   = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume could not be attached and read in time; it may be alive), log up to term 2 index 10, revision 5; restore a backup

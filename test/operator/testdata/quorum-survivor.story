@@ -74,10 +74,10 @@ run
   = Answering: a-m2 (log up to term 3 index 20, revision 15; read now), a-m36 (log up to term 3 index 25, revision 20; read now).
   = May be alive: a-m54 (its node has not answered since 2025-12-31T23:00:00Z; log up to term 2 index 10, revision 5; read 0 s before the quorum was lost).
   = Recovery would keep a-m36 with its whole log (log up to term 3 index 25, revision 20); writes that only the others held would be lost, but no such write is known.
+  = spec.quorumRecovery.survivor a-m80 has no volume left; choose one of a-m2, a-m36, a-m54, or none.
   = - Bringing back the members that may be alive returns the quorum without any loss
   = - To consent, once the members that may be alive are given up, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
-  = spec.quorumRecovery.survivor a-m80 has no volume left; choose one of a-m2, a-m36, a-m54, or none.
 consent {survivor: a-m2}
 run
   latch recoveredIncidents={} transition=Recovery/PreFlight

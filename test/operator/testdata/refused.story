@@ -5,4 +5,5 @@ run
   = Available=False(Bootstrapping) Progressing=False(NameConflict) Degraded=True(NameConflict) Stalled
   = members none
   = Service a-peer exists and this cluster does not control it
-  = - To go on, delete or rename Service a-peer if nothing uses it, or choose another name for this EtcdCluster
+  = - To go on, choose another name for this EtcdCluster
+  = - Or delete or rename Service a-peer if nothing uses it

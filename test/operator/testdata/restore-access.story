@@ -85,6 +85,6 @@ run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2*
   = restore Failed: a-m44 refuses the operator (permission denied)
+  = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
   = - To go on, put the login of a user who has the role root in the backup into Secret a-root
   = - Or restore again with the operator's version: the Job of quoin:1.0.0 did not set the present login
-  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.

@@ -37,8 +37,8 @@ run
   delete PersistentVolumeClaim data-a-m88
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: The stored object is not what it should be.
-  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: The stored object is not what it should be
+  = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1
@@ -61,8 +61,8 @@ run
   delete PersistentVolumeClaim data-a-m113
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: a-m113: it is at revision 7, but 1100 was restored
-  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = restore Failed: a-m113 has not passed its validation: it is at revision 7, but 1100 was restored
+  = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1

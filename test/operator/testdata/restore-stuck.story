@@ -52,13 +52,13 @@ run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
   = restore Failed: a-m88: it does not answer
-  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
 thaw
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
   = restore Failed: a-m88: it does not answer
-  = The cluster was not changed. Fix the cause, then create a new EtcdRestore.
+  = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
   = data-a-m36 of token1

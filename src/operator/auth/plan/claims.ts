@@ -6,6 +6,7 @@ import { quoted } from "../../../lib/text/quoted.ts";
 import {
   type EtcdRole,
   type EtcdUser,
+  explainStop,
   nameInCluster,
   type UserSummary,
 } from "../../types/index.ts";
@@ -53,15 +54,24 @@ function refusal(
   const { kind } = subject;
   const name = nameInCluster(subject);
   if (reserved.includes(name)) {
-    const message = `create the ${kind} with another name: the operator uses ${quoted(name)}`;
+    const message = explainStop(
+      `the operator uses the name ${quoted(name)}`,
+      `create the ${kind} with another name`,
+    );
     return stalled("NameReserved", message);
   }
   const first = accepted.get(name)?.metadata.name;
   if (first !== undefined) {
-    return stalled("NameConflict", `delete this ${kind} or ${first}: both manage ${quoted(name)}`);
+    const message = explainStop(
+      `${kind} ${first} already manages ${quoted(name)}`,
+      `delete this ${kind}`,
+      `delete ${kind} ${first}`,
+    );
+    return stalled("NameConflict", message);
   }
   if (count <= resourcesMax) return undefined;
-  return stalled("TooMany", `delete another ${kind}: a cluster can have at most ${resourcesMax}`);
+  const limit = `a cluster can have at most ${resourcesMax} ${kind}s`;
+  return stalled("TooMany", explainStop(limit, `delete another ${kind}`));
 }
 
 /**

@@ -6,7 +6,12 @@
 import { quoted } from "../../../lib/text/quoted.ts";
 import type { StoredAuth } from "../../etcd/index.ts";
 import { timeText } from "../../runtime/index.ts";
-import type { AuthProblem, AuthStatus, SeenClient } from "../../types/index.ts";
+import {
+  type AuthProblem,
+  type AuthStatus,
+  explainStop,
+  type SeenClient,
+} from "../../types/index.ts";
 import { operatorUserNames } from "./claims.ts";
 import type { ObservedAuth } from "./types.ts";
 
@@ -94,25 +99,42 @@ export function clientProblem(observed: ObservedAuth, stored: StoredAuth): AuthP
   const reports = [...observed.authPages].map(([member, page]) => ({ member, names: page?.names }));
   const silent = reports.find(({ names }) => names === undefined)?.member;
   if (silent !== undefined) {
-    const message = `member ${silent} does not report its clients, because it is down or runs a Quoin before 0.2: wait for it, upgrade it, or ${skip}`;
+    const message = explainStop(
+      `member ${silent} does not report its clients, because it is down or runs a Quoin before 0.2`,
+      "wait for it, or upgrade it",
+      `check the clients yourself, then ${skip}`,
+    );
     return { reason: "ClientsNotReported", message };
   }
   if (reports.some(({ names }) => names?.anonymous)) {
-    const message = `give every client a user and a password, then ${skip}: the members accept clients without a certificate, so they cannot tell who connects`;
+    const message = explainStop(
+      "the members accept clients without a certificate, so they cannot tell who connects",
+      `give every client a user and a password, then ${skip}`,
+    );
     return { reason: "AnonymousClients", message };
   }
   if (reports.some(({ names }) => !names?.complete) || seenClients(observed).length > clientsMax) {
-    const message = `check the clients yourself, then ${skip}: more than ${clientsMax} certificate names connected, or a name was too long to record`;
+    const message = explainStop(
+      `more than ${clientsMax} certificate names connected, or a name was too long to record`,
+      `check the clients yourself, then ${skip}`,
+    );
     return { reason: "TooManyClients", message };
   }
   const unknown = withoutUser(observed, stored);
   if (unknown.length > 0) {
-    const message = `certificate names without a user connected in the last 24 hours: ${listed(unknown)}. Create an EtcdUser for each, or add the name to spec.auth.ignoredClients`;
+    const message = explainStop(
+      `certificate names without a user connected in the last 24 hours: ${listed(unknown)}`,
+      "create an EtcdUser for each",
+      "add the name to spec.auth.ignoredClients, which lets authentication lock that client out",
+    );
     return { reason: "ClientsWithoutUser", message };
   }
   const gateway = unignoredClients(observed).filter((it) => it.gateway === true && it.name !== "");
   if (gateway.length === 0) return undefined;
-  const message = `with authentication, the JSON gateway refuses the certificates of ${listed(gateway.map((it) => it.name))}. Give each client a password and a certificate without a common name, and add the old name to spec.auth.ignoredClients`;
+  const message = explainStop(
+    `with authentication, the JSON gateway refuses the certificates of ${listed(gateway.map((it) => it.name))}`,
+    "give each client a password and a certificate without a common name, and add the old name to spec.auth.ignoredClients",
+  );
   return { reason: "GatewayClients", message };
 }
 

@@ -5,7 +5,17 @@ import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { quoted } from "../../../lib/text/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
-import { type AuthProblem, conditionOf, explainStop } from "../../types/index.ts";
+import {
+  type AuthProblem,
+  advise,
+  commandRemedy,
+  conditionOf,
+  type EtcdCluster,
+  explain,
+  explainStop,
+  factsOf,
+  sideOf,
+} from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorUserNames } from "./claims.ts";
 import { clientProblem } from "./clients.ts";
@@ -47,7 +57,7 @@ export function planEnableOrDisable(
   if (isBusy || status?.bootstrapped !== true) return { steps: [] };
   const problem =
     observed.listProblem ??
-    resourceProblem(tasks) ??
+    resourceProblem(observed.cluster, tasks) ??
     (spec.auth.skipClientCheck === true ? undefined : clientProblem(observed, stored)) ??
     backupProblem(observed);
   return problem === undefined ? { steps: [{ kind: "enable" }] } : { steps: [], problem };
@@ -69,11 +79,19 @@ function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem 
     return { reason: "OperatorNeedsPassword", message };
   }
   if (Buffer.byteLength(user.password) > passwordBytesMax) {
-    return invalid(`shorten the password in Secret ${secret} to ${passwordBytesMax} bytes`);
+    return invalid(
+      explainStop(
+        `the password in Secret ${secret} is too long`,
+        `shorten it to ${passwordBytesMax} bytes`,
+      ),
+    );
   }
   if (logins.get(user.name) !== "noPassword") return undefined;
   return invalid(
-    `put another username into Secret ${secret}: user ${quoted(user.name)} was created without a password and cannot get one`,
+    explainStop(
+      `user ${quoted(user.name)} was created without a password and cannot get one`,
+      `put another username into Secret ${secret}`,
+    ),
   );
 }
 
@@ -102,10 +120,13 @@ function operatorSteps(observed: ObservedAuth, stored: StoredAuth): AuthStep[] {
   return [{ kind: "writeSecret", object: buildOwnedSecret(cluster, cluster, name, fields, live) }];
 }
 
-function resourceProblem(tasks: readonly AuthTask[]): AuthProblem | undefined {
+function resourceProblem(
+  cluster: EtcdCluster,
+  tasks: readonly AuthTask[],
+): AuthProblem | undefined {
   for (const { subject, summary } of tasks) {
     if (summary === undefined || summary.state === "Ready") continue;
-    return notReady(subject, summary.message);
+    return notReady(subject, summary.message, cluster);
   }
   return undefined;
 }
@@ -114,18 +135,26 @@ function resourceProblem(tasks: readonly AuthTask[]): AuthProblem | undefined {
  * Finds an EtcdUser or EtcdRole whose step has failed. It keeps authentication off, so the
  * cluster's status names it.
  */
-export function failingResource(tasks: readonly AuthTask[]): AuthProblem | undefined {
+export function failingResource(
+  cluster: EtcdCluster,
+  tasks: readonly AuthTask[],
+): AuthProblem | undefined {
   for (const { subject, steps } of tasks) {
     const ready = conditionOf(subject, "Ready");
-    if (steps.length > 0 && ready?.reason === "StepFailed") return notReady(subject, ready.message);
+    if (steps.length > 0 && ready?.reason === "StepFailed")
+      return notReady(subject, ready.message, cluster);
   }
   return undefined;
 }
 
-const notReady = ({ kind, metadata }: AuthTask["subject"], why: string): AuthProblem => ({
-  reason: "UsersNotReady",
-  message: `${kind} ${metadata.name} is not ready: ${why}`,
-});
+function notReady(subject: AuthTask["subject"], why: string, cluster: EtcdCluster): AuthProblem {
+  const { message } = explain(
+    `${subject.kind} ${subject.metadata.name} is not ready, so authentication stays off`,
+    `Cause: ${factsOf(why)}`,
+    advise`To see what to do, ${commandRemedy(sideOf(cluster), ["users"])}`,
+  );
+  return { reason: "UsersNotReady", message };
+}
 
 function backupProblem({ backupsWithoutLogin: [first] }: ObservedAuth): AuthProblem | undefined {
   if (first === undefined) return undefined;

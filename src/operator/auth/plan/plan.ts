@@ -11,6 +11,7 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
+  explainStop,
   hasOwnData,
   isClosed,
   isHandedOver,
@@ -132,7 +133,7 @@ function planWithMembers(
   return {
     // Enabling or disabling comes first. It is either urgent, or no other task has a step.
     tasks: [{ subject, steps: enablingPlan.steps }, ...tasks],
-    problem: enablingPlan.problem ?? (isPending ? failingResource(own) : undefined),
+    problem: enablingPlan.problem ?? (isPending ? failingResource(subject, own) : undefined),
     users: namesToRecord(users, usersToDelete),
     roles: namesToRecord(roles, rolesToDelete),
   };
@@ -153,7 +154,10 @@ function planWithoutMembers(
       ? undefined
       : {
           reason: "AccessDenied" as const,
-          message: `the members refuse the operator (${observed.denied}): spec.auth.secretRef has to name a Secret with the username and the password of a user who has the role root`,
+          message: explainStop(
+            `the members refuse the operator (${observed.denied})`,
+            "name a Secret in the cluster's spec.auth.secretRef, with the username and the password of a user who has the role root",
+          ),
         };
   const wait = (subject: EtcdUser | EtcdRole): AuthTask => {
     if (problem) return { subject, steps: [], summary: stalled(problem.reason, problem.message) };
@@ -197,8 +201,8 @@ function withSecret(task: AuthTask, user: EtcdUser, observed: ObservedAuth): Aut
 
 function paused({ subject, steps, summary }: AuthTask): AuthTask {
   if (steps.length === 0) return { subject, steps, summary };
-  const pausedSummary = deferred("ClusterPaused", "remove spec.paused from the EtcdCluster");
-  return { subject, steps: [], summary: pausedSummary };
+  const message = explainStop("the cluster is paused", "remove spec.paused from the EtcdCluster");
+  return { subject, steps: [], summary: deferred("ClusterPaused", message) };
 }
 
 /** The users in etcd that neither the operator nor an EtcdUser manages. */

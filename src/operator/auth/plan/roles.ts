@@ -4,7 +4,12 @@ import { keyRange } from "../../../client/index.ts";
 import { toLatin1 } from "../../../lib/bytes/bytes.ts";
 import { quoted } from "../../../lib/text/quoted.ts";
 import type { AuthChange, Grant, StoredAuth } from "../../etcd/index.ts";
-import { type EtcdRole, type KeyPermission, nameInCluster } from "../../types/index.ts";
+import {
+  type EtcdRole,
+  explainStop,
+  type KeyPermission,
+  nameInCluster,
+} from "../../types/index.ts";
 import { type AuthTask, stalled } from "./types.ts";
 
 /** New permissions are granted before old ones are revoked, so a key in both stays accessible. */
@@ -39,7 +44,10 @@ function wantedGrants(permissions: readonly KeyPermission[]): Map<string, Grant>
     const grant = grantOf(permission);
     if (grant.end !== "" && grant.end !== "\0" && grant.end <= grant.key) {
       const { from = "", to = "" } = permission.range ?? {};
-      return `set spec.permissions[${index}].range.to to a key after ${quoted(from)}; it is ${quoted(to)}`;
+      return explainStop(
+        `the range from ${quoted(from)} to ${quoted(to)} has no keys`,
+        `set spec.permissions[${index}].range.to to a key after ${quoted(from)}`,
+      );
     }
     const other = grants.get(rangeKey(grant))?.access ?? grant.access;
     grants.set(rangeKey(grant), other === grant.access ? grant : { ...grant, access: "READWRITE" });

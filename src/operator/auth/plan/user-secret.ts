@@ -18,12 +18,16 @@ import {
 } from "../../cluster/objects/index.ts";
 import { textOf } from "../../cluster/observe/index.ts";
 import {
+  advise,
   authenticationOf,
   type EtcdUser,
+  explain,
+  explainStop,
   isControlledBy,
   issuerRefusal,
   type KubeObject,
   lifeOf,
+  manualRemedy,
   nameInCluster,
   type Secret,
   type UserSummary,
@@ -55,11 +59,15 @@ export function passwordProblem(user: EtcdUser, observed: ObservedAuth): UserSum
   const bytes = Buffer.byteLength(passwordOf(user, observed.secrets));
   const where = `the key ${source.key} of Secret ${source.name}`;
   if (bytes > passwordBytesMax) {
-    const message = `shorten the password in ${where} to ${passwordBytesMax} bytes; it has ${bytes}`;
+    const message = explainStop(
+      `the password in ${where} has ${bytes} bytes`,
+      `shorten it to ${passwordBytesMax} bytes`,
+    );
     return stalled("PasswordInvalid", message);
   }
   if (bytes > 0 || user.spec.authentication?.passwordSecretRef === undefined) return undefined;
-  return reconciling("PasswordMissing", `put the password into ${where}: it is missing or empty`);
+  const message = explainStop(`${where} is missing or empty`, "put the password there");
+  return reconciling("PasswordMissing", message);
 }
 
 export function planUserSecret(user: EtcdUser, observed: ObservedAuth): SecretPlan {
@@ -96,15 +104,22 @@ function secretProblem(
   observed: ObservedAuth,
 ): UserSummary | undefined {
   if (!observed.mayReadSecrets) {
-    const message = "install the operator with rbac.tls true: it may not read Secrets";
+    const message = explainStop(
+      "the operator may not read Secrets",
+      "install the operator with rbac.tls true",
+    );
     return stalled("SecretForbidden", message);
   }
   if (live !== undefined && !isUserSecret(live, user)) {
     const { name } = live.metadata;
-    const message =
-      user.spec.authentication?.passwordSecretRef?.name === name
-        ? `create the EtcdUser with another spec.secretName: Secret ${name} holds its password, and the operator writes a Secret of its own`
-        : `delete Secret ${name}, or create the EtcdUser with another spec.secretName: the Secret does not belong to this user`;
+    const hasPassword = user.spec.authentication?.passwordSecretRef?.name === name;
+    const { message } = explain(
+      hasPassword
+        ? `Secret ${name} holds the user's password, and the operator writes a Secret of its own`
+        : `Secret ${name} does not belong to this user`,
+      advise`To go on, create the EtcdUser with another spec.secretName`,
+      !hasPassword && advise`Or ${manualRemedy(`delete Secret ${name}`, "its content")}`,
+    );
     return stalled("SecretConflict", message);
   }
   if (lifeOf(observed.cluster).kind !== "New") return undefined;
@@ -131,7 +146,11 @@ function planIdentity(
   const mode = tlsOf(observed.cluster).client;
   if (mode === "Disabled") {
     if (type === "Password") return { steps: [], fields: {} };
-    const message = `create the EtcdUser with authentication.type Password, or turn on spec.tls.client: the cluster has no client TLS, so it accepts no certificates`;
+    const message = explainStop(
+      "the cluster has no client TLS, so it accepts no certificates",
+      "create the EtcdUser with authentication.type Password",
+      "turn on the cluster's spec.tls.client",
+    );
     return { steps: [], problem: stalled("NoClientTls", message) };
   }
   const shared = clientSecretName(observed.cluster.metadata.name);
@@ -139,7 +158,10 @@ function planIdentity(
   if (ca === "") return awaiting(shared);
   const trust = { "ca.crt": ca };
   if (type === "Certificate" && mode === "Secret") {
-    const message = `set authentication.type to ExternalCertificate, and issue the certificate yourself: with spec.tls.client.mode Secret the operator has no issuer`;
+    const message = explainStop(
+      "the operator has no issuer, because the cluster's spec.tls.client.mode is Secret",
+      "set authentication.type to ExternalCertificate, and issue the certificate yourself",
+    );
     return { steps: [], problem: stalled("NoIssuer", message) };
   }
   if (type === "ExternalCertificate" || mode === "Secret") return { steps: [], fields: trust };
@@ -181,7 +203,10 @@ function planFromCertManager(user: EtcdUser, observed: ObservedAuth): IdentityPl
       ? secret !== undefined && certificateIn(secret)?.commonName !== nameInCluster(user)
       : !isControlledBy(live, user.metadata.uid ?? "") && !isOrphanOfUser(user, live, observed);
   if (isForeign) {
-    const message = `create the EtcdUser with another spec.secretName: the Certificate or Secret ${name} does not belong to this user`;
+    const message = explainStop(
+      `the Certificate or Secret ${name} does not belong to this user`,
+      "create the EtcdUser with another spec.secretName",
+    );
     return { steps: [], problem: stalled("SecretConflict", message) };
   }
   const isApplied = hasAllFields(live, object) || observed.overridden?.includes(name);

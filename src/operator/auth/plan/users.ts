@@ -2,8 +2,12 @@
 import { quoted } from "../../../lib/text/quoted.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
 import {
+  advise,
   authenticationOf,
   type EtcdUser,
+  explain,
+  explainStop,
+  manualRemedy,
   nameInCluster,
   type UserSummary,
 } from "../../types/index.ts";
@@ -47,14 +51,27 @@ function summarize(
   stored: StoredAuth,
 ): UserSummary {
   if (observed.logins.get(user) === "noPassword") {
-    const message = `delete user ${quoted(user)} with etcdctl, so that the operator creates it again: it was created without a password and cannot get one`;
+    const remove = manualRemedy(
+      `delete user ${quoted(user)} with etcdctl`,
+      "its access until then",
+    );
+    const { message } = explain(
+      `user ${quoted(user)} was created without a password and cannot get one`,
+      advise`To have the operator create it again, ${remove}`,
+    );
     return stalled("PasswordNotAllowed", message);
   }
   if (missingRole !== undefined) {
-    const message = `create an EtcdRole for ${quoted(missingRole)}, or remove it from spec.roles: the cluster has no such role`;
+    const message = explainStop(
+      `the cluster has no role ${quoted(missingRole)}`,
+      "create an EtcdRole for it",
+      "remove it from spec.roles",
+    );
     return reconciling("RoleNotFound", message);
   }
-  const note = stored.enabled ? "" : ". Authentication is off, so the roles do not restrict it yet";
-  const message = `user ${quoted(user)} has the specified roles${note}`;
+  const { message } = explain(
+    `user ${quoted(user)} has the specified roles`,
+    !stored.enabled && "Authentication is off, so the roles do not restrict it yet",
+  );
   return { state: "Ready", reason: "Applied", message };
 }

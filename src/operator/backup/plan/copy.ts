@@ -11,6 +11,7 @@ import {
   type CopyStatus,
   copyReport,
   type EtcdBackup,
+  explain,
   inResourceTerms,
   isHandedOver,
   isStandby,
@@ -20,7 +21,7 @@ import { isBeingRestored } from "../objects/jobs.ts";
 import { buildCopyJob, clusterPath, copyDigest } from "../objects/storage-jobs.ts";
 import type { CopyJob, ObservedSchedule } from "../observe/observe.ts";
 import { wantsEncryption } from "./encryption.ts";
-import { failureText } from "./failure.ts";
+import { failureText, withCause } from "./failure.ts";
 import { backupState } from "./schedule-status.ts";
 import type { PartPlan, Step } from "./types.ts";
 
@@ -48,7 +49,7 @@ export function planCopy(observed: ObservedSchedule, refusal?: string): PartPlan
           observed,
           { uid: "", digest: digest ?? "" },
           { isSuccess: false },
-          `the API server refuses the copy's Job: ${refusal}`,
+          withCause("the API server refuses the copy's Job", refusal),
         );
   const isRestoring = isBeingRestored(clusterPath(schedule), observed.inUse);
   // A safety backup is not copied while its restore runs, because the Job could take the storage's
@@ -106,8 +107,8 @@ function lastCopy(observed: ObservedSchedule, digest: string | undefined): CopyS
       retentionProblem,
       restoreProblem,
     } = copyReport(job) ?? {};
-    const note = retentionProblem ? ` Retention did not finish: ${retentionProblem}` : "";
-    const status = endedCopy(observed, job, { isSuccess: true }, `${message}${note}`);
+    const note = retentionProblem && `Retention did not finish: ${retentionProblem}`;
+    const status = endedCopy(observed, job, { isSuccess: true }, explain(message, note).message);
     return restoreProblem === undefined
       ? status
       : { ...status, restoreProblem: inResourceTerms(restoreProblem) };
@@ -148,13 +149,19 @@ function verdict(
     return { status: "Unknown", reason: "NothingToCopy", message } as const;
   }
   if (last !== undefined && last.consecutiveFailures > 0) {
-    const message = `${last.message} (next try at ${timeText(retryMs(last))}, or after the next backup)`;
+    const { message } = explain(
+      last.message ?? "",
+      `The next try is at ${timeText(retryMs(last))}, or after the next backup`,
+    );
     return { status: "False", reason: "CopyFailed", message } as const;
   }
   // After a switchover, a restore under this cluster's name is meant to be refused. That is no
   // problem to report, and no later copy would clear it.
-  if (last?.restoreProblem !== undefined && !isHandedOver(cluster) && !isStandby(cluster))
-    return { status: "False", reason: "CopyNotRestorable", message: last.restoreProblem } as const;
+  if (last?.restoreProblem !== undefined && !isHandedOver(cluster) && !isStandby(cluster)) {
+    const summary = "a restore from the second storage would not take the newest backup";
+    const message = withCause(summary, last.restoreProblem);
+    return { status: "False", reason: "CopyNotRestorable", message } as const;
+  }
   if (last !== undefined && last.digest === digest)
     return { status: "True", reason: "CopyComplete", message: last.message } as const;
   const message = job?.stuck ? failureText(job) : `copying ${newest.metadata.name}`;

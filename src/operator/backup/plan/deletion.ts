@@ -4,7 +4,7 @@
  */
 import { storageKey } from "../../cluster/objects/index.ts";
 import { isCopy } from "../../record.ts";
-import { hasSucceeded } from "../../types/index.ts";
+import { advise, explain, hasSucceeded, manualRemedy } from "../../types/index.ts";
 import { buildDeleteJob } from "../objects/jobs.ts";
 import type { ObservedBackup } from "../observe/observe.ts";
 import type { BackupNotice, BackupPlan } from "./types.ts";
@@ -41,7 +41,11 @@ export function planDeletion(observed: ObservedBackup, hasFinalizer: boolean): B
     return release({ type: "Normal", reason: "ArtifactDeleted", message });
   }
   const artifactLeft = (why: string, when = ""): BackupNotice => {
-    const message = `${artifact.uri} was not deleted, so delete it by hand${when}: ${why}`;
+    const { message } = explain(
+      `${artifact.uri} was not deleted`,
+      `Cause: ${why}`,
+      advise`If nothing needs it, ${manualRemedy(`delete it by hand${when}`, "that backup")}`,
+    );
     return { type: "Warning", reason: "ArtifactLeft", message };
   };
   // A namespace restore, as by Velero, has made this object from another one that may still exist.
@@ -50,7 +54,7 @@ export function planDeletion(observed: ObservedBackup, hasFinalizer: boolean): B
   }
   // A lock may last for years, and the finalizer would hold up the namespace's deletion.
   if (artifact.lock !== undefined && Date.parse(artifact.lock.until) > observed.nowMs) {
-    return release(artifactLeft("it is locked until then", ` after ${artifact.lock.until}`));
+    return release(artifactLeft("it is locked", ` after ${artifact.lock.until}`));
   }
   if (deleteJob?.state === "failed" || isLate) {
     const { report, stuck, exitMessage } = deleteJob ?? {};

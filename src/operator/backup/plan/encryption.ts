@@ -1,5 +1,5 @@
 /** Finds a spec.encryption that an older CRD has dropped. Pure. See ../DESIGN.md#encryption. */
-import { evidenceOfField, releaseWith } from "../../types/index.ts";
+import { evidenceOfField, explainStop, releaseWith } from "../../types/index.ts";
 import { specVersion } from "../objects/cron-job.ts";
 import { encrypts } from "../objects/jobs.ts";
 import { annotationEncryptedFor } from "../objects/names.ts";
@@ -10,7 +10,10 @@ import type { ObservedSchedule } from "../observe/observe.ts";
  * CRDs.
  */
 export const droppedText = (again: string, evidence: string): string =>
-  `apply the definitions of ${releaseWith("spec.encryption")} (crds/, or helm upgrade), then ${again}: ${evidence} asks for encryption, but spec.encryption is missing, as when older definitions drop it. The operator stores no plain text instead`;
+  explainStop(
+    `${evidence} asks for encryption, but spec.encryption is missing, as when older definitions drop it. The operator stores no plain text instead`,
+    `apply the definitions of ${releaseWith("spec.encryption")} (crds/, or helm upgrade), then ${again}`,
+  );
 
 /**
  * Names the evidence that a schedule without spec.encryption was given that field. Undefined if it

@@ -11,6 +11,8 @@ import { timeText } from "../../runtime/index.ts";
 import {
   conditionOf,
   type EtcdBackup,
+  explain,
+  explainStop,
   isControlledBy,
   nextCondition,
   type Reason,
@@ -21,7 +23,7 @@ import { isCurrent } from "../objects/cron-job.ts";
 import { isOrphanOfSchedule } from "../objects/names.ts";
 import { buildVerifyCronJob } from "../objects/storage-jobs.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
-import { failureText } from "./failure.ts";
+import { failureText, withCause } from "./failure.ts";
 import type { PartPlan, Step } from "./types.ts";
 
 /**
@@ -69,9 +71,11 @@ function nextStep(observed: ObservedSchedule): Step | undefined {
 /** Why the CronJob is not as specified. */
 function obstacle(observed: ObservedSchedule, step?: Step, refusal?: string): string | undefined {
   if (refusal !== undefined)
-    return `the API server refuses the CronJob of spec.reverify: ${refusal}`;
-  if (step === undefined && isForeign(observed))
-    return `delete CronJob ${observed.verifyCronJob?.metadata.name}: it does not belong to this schedule`;
+    return withCause("the API server refuses the CronJob of spec.reverify", refusal);
+  if (step === undefined && isForeign(observed)) {
+    const name = `CronJob ${observed.verifyCronJob?.metadata.name}`;
+    return explainStop(`${name} does not belong to this schedule`, `delete ${name}`);
+  }
   // A refusal stays on record until a try succeeds.
   const old = conditionOf(observed.schedule, "BackupsIntact");
   return step !== undefined && old?.reason === "CheckRefused" ? old.message : undefined;
@@ -87,10 +91,11 @@ function verdict(
     const { startTime, damaged, passed, damagedKeys } = check;
     const more = damaged > damagedKeys.length ? " and more" : "";
     const found = `found ${damaged} of ${damaged + passed} backups damaged`;
-    return [
-      "BackupDamaged",
-      `the check of ${startTime} ${found}: ${damagedKeys.join(", ")}${more}`,
-    ];
+    const { message } = explain(
+      `the check of ${startTime} ${found}`,
+      `Damaged: ${damagedKeys.join(", ")}${more}`,
+    );
+    return ["BackupDamaged", message];
   }
   if (refusal !== undefined) return ["CheckRefused", refusal];
   const last = verifyJobs.find((job) => job.state !== "running" || job.stuck !== undefined);

@@ -9,9 +9,11 @@
 
 import { timeText } from "../../runtime/index.ts";
 import {
+  advise,
   droppedFrom,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
+  explain,
   hasReason,
   isControlledBy,
   isHandedOver,
@@ -19,6 +21,8 @@ import {
   isStandby,
   isTrueForCurrentSpec,
   lastApplied,
+  linesOf,
+  type MessageLine,
   nextCondition,
   type Problem,
   type Reason,
@@ -184,11 +188,11 @@ function readiness(
   state: BackupState,
   problem: ScheduleProblem | undefined,
 ): Readiness {
-  const { rpoSeconds, suspend } = observed.schedule.spec;
-  const notReady = (reason: Readiness["reason"], message: string) => ({
+  const { rpoSeconds, suspend, verify } = observed.schedule.spec;
+  const notReady = (reason: Readiness["reason"], summary: string, ...lines: MessageLine[]) => ({
     isTrue: false,
     reason,
-    message,
+    message: explain(summary, ...lines).message,
   });
   if (isHandedOver(observed.cluster))
     return {
@@ -196,43 +200,73 @@ function readiness(
       reason: "HandedOver",
       message: "a standby has taken over: no new backup starts",
     };
-  const failing = failureText(state);
-  const suspendedNote = suspend === true ? ". spec.suspend is true: no new backup starts" : "";
-  const hibernatedNote = isHibernatedOrWaking(observed.cluster)
-    ? ". The cluster is hibernated: no new backup starts"
-    : "";
-  const { newestSuccess: last } = state;
-  const damage =
-    last && suspectPredicate(observed)(last)
-      ? `. ${last.metadata.name} does not count, because a check found damage`
-      : "";
-  const warning = last?.status?.warning;
-  const notes = `${damage}${failing}${suspendedNote || hibernatedNote}${droppedFieldsText(observed)}${warning ? `. ${warning}` : ""}`;
+  const failure = failureText(state);
+  const failing = failure === undefined ? [] : linesOf(`The ${failure}`);
+  const idle = idleNote(observed);
+  const notes = sideNotes(observed, state);
+  const backUpNow = problem === undefined && idle === undefined && manualRun(observed, state);
   const coverage = state.isArchiveAhead
     ? archiveText
     : state.newest && coverageText(state.newest, state.newestWithQuorum);
   if (coverage === undefined) {
     // The storage may have backups that an earlier schedule made.
     if (problem)
-      return notReady(problem.reason, `${problem.message}. This schedule has no backup yet`);
-    const what = observed.schedule.spec.verify === "None" ? "successful" : "verified";
-    return notReady("NeverBackedUp", `this schedule has no ${what} backup yet${notes}`);
+      return notReady(problem.reason, problem.message, "This schedule has no backup yet");
+    const summary = `this schedule has no ${verify === "None" ? "successful" : "verified"} backup yet`;
+    return notReady("NeverBackedUp", summary, ...failing, idle, ...notes, backUpNow);
   }
   if (state.isRpoExceeded) {
     // Leave the age out of the message. It would cause a status write in every reconcile.
     const risk = `a restore could lose more writes than rpoSeconds (${rpoSeconds}) allows`;
     const end = state.isArchiveAhead
-      ? `the archive ends at ${archiveStatus(observed)?.completeTime}`
-      : `${coverage}, and no later backup counts`;
-    const cause = problem ? `. ${problem.message}` : "";
-    return notReady("RPOExceeded", `${risk}: ${end}${cause}${notes}`);
+      ? `The archive ends at ${archiveStatus(observed)?.completeTime}`
+      : `${soFar(coverage)}, and no later backup counts`;
+    const cause = problem ? linesOf(`Cause: ${problem.message}`) : [];
+    return notReady("RPOExceeded", risk, end, ...cause, ...failing, idle, ...notes, backUpNow);
   }
-  if (problem !== undefined) return notReady(problem.reason, `${problem.message}; ${coverage}`);
-  if (rpoSeconds === undefined && state.failures.length > 0)
-    return notReady("LastBackupFailed", `${coverage}${notes}`);
-  if (rpoSeconds === undefined && suspend === true)
-    return notReady("Suspended", `${coverage}${notes}`);
-  return { isTrue: true, reason: "UpToDate", message: `${coverage}${notes}` };
+  if (problem !== undefined) return notReady(problem.reason, problem.message, soFar(coverage));
+  if (rpoSeconds === undefined && failure !== undefined) {
+    const summary = `the ${failure}`;
+    return notReady("LastBackupFailed", summary, soFar(coverage), idle, ...notes, backUpNow);
+  }
+  if (rpoSeconds === undefined && suspend === true) {
+    const resume = advise`To resume, remove spec.suspend`;
+    return notReady("Suspended", suspendedText, soFar(coverage), ...failing, ...notes, resume);
+  }
+  const { message } = explain(coverage, ...failing, idle, ...notes);
+  return { isTrue: true, reason: "UpToDate", message };
+}
+
+const suspendedText = "spec.suspend is true: no new backup starts";
+
+function idleNote({ schedule, cluster }: ObservedSchedule): string | undefined {
+  if (schedule.spec.suspend === true) return suspendedText;
+  return isHibernatedOrWaking(cluster)
+    ? "The cluster is hibernated: no new backup starts"
+    : undefined;
+}
+
+/** What the user should know about the backups, whatever the reason is. */
+function sideNotes(
+  observed: ObservedSchedule,
+  { newestSuccess: last }: BackupState,
+): MessageLine[] {
+  const isDamaged = last !== undefined && suspectPredicate(observed)(last);
+  return [
+    isDamaged && `${last.metadata.name} does not count, because a check found damage`,
+    last?.status?.warning,
+    ...droppedFieldsLines(observed),
+  ];
+}
+
+/** A backup counts for a schedule only if its Job is made from the CronJob. */
+function manualRun({ schedule, cronJob }: ObservedSchedule, state: BackupState): MessageLine {
+  const { namespace, name } = schedule.metadata;
+  const purpose = state.failures.length > 0 ? "Once the cause is fixed" : "To back up now";
+  return (
+    cronJob &&
+    advise`${purpose}, run kubectl -n ${namespace} create job --from=cronjob/${cronJob.metadata.name} ${name}-$(date +%s)`
+  );
 }
 
 /**
@@ -253,25 +287,27 @@ function withArchive(
   // Unknown with a lag means that the archive is behind. Without one, it has not begun.
   const isFirstStart = status === "Unknown" && archiveStatus(observed)?.lagSeconds === undefined;
   const isTrue = isFirstStart || reason === "Suspended" || reason === "HandedOver";
-  return {
-    isTrue,
-    reason,
-    message: `${archiving.message.replace(/\.$/, "")}; ${ready.message}`,
-  };
+  const { message } = explain(archiving.message, ...linesOf(soFar(ready.message)));
+  return { isTrue, reason, message };
 }
 
 /**
  * Names the fields that the last `kubectl apply` set and the spec lacks. That stops no backup:
  * `kubectl edit` may have removed them on purpose, and a backup without them is better than none.
  */
-function droppedFieldsText({ schedule }: ObservedSchedule): string {
+function droppedFieldsLines({ schedule }: ObservedSchedule): MessageLine[] {
   const lost = droppedFrom(lastApplied(schedule), schedule);
-  if (lost.length === 0) return "";
-  return `. Not in effect, although the last kubectl apply set it: ${lost.join(", ")}. If nobody removed that, an older definition has dropped it: apply the definitions of ${releaseWith(...lost)}, then the schedule again`;
+  if (lost.length === 0) return [];
+  return [
+    `Not in effect, although the last kubectl apply set it: ${lost.join(", ")}`,
+    advise`If nobody removed that, an older definition has dropped it: apply the definitions of ${releaseWith(...lost)}, then the schedule again`,
+  ];
 }
 
 /** Names no time, so that the condition does not change with every segment. */
 const archiveText = "the archive holds every write acknowledged before status.archive.completeTime";
+
+const soFar = (coverage: string): string => `So far, ${coverage}`;
 
 function coverageText(newest: EtcdBackup, withQuorum: EtcdBackup | undefined): string {
   const all = (backup: EtcdBackup) =>
@@ -281,10 +317,11 @@ function coverageText(newest: EtcdBackup, withQuorum: EtcdBackup | undefined): s
   return withQuorum === undefined ? stale : `${stale}; ${all(withQuorum)}`;
 }
 
-function failureText({ failures }: BackupState): string {
+/** Lacks its first word, "the". The backup has the schedule's spec, so its choices apply here too. */
+function failureText({ failures }: BackupState): string | undefined {
   const [last] = failures;
-  if (last === undefined) return "";
+  if (last === undefined) return undefined;
   const { reason = "Failed", message = "" } = last.status ?? {};
   const times = failures.length === 1 ? "" : ` (${failures.length} in a row)`;
-  return `. The last backup, ${last.metadata.name}, failed${times}: ${reason}: ${message}`;
+  return `last backup, ${last.metadata.name}, failed${times}\n${reason}: ${message}`;
 }

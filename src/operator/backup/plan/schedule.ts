@@ -8,6 +8,8 @@ import {
   conditionOf,
   type EtcdBackup,
   type EtcdBackupScheduleStatus,
+  explain,
+  explainStop,
   hasReason,
   isControlledBy,
   isTrueForCurrentSpec,
@@ -140,7 +142,10 @@ const cronJobRefused = "CronJobRefused";
 
 const refusal = (why: string): ScheduleProblem => ({
   reason: cronJobRefused,
-  message: `correct the spec: the API server refuses the CronJob built from it, so backups do not follow this spec: ${why}`,
+  message: explainStop(
+    `the API server refuses the CronJob, so backups do not follow this spec. Cause: ${why}`,
+    "correct the spec",
+  ),
 });
 
 function conditionNotice(
@@ -244,7 +249,11 @@ function conflict(observed: ObservedSchedule): Blocker | undefined {
   const { cronJob, schedule } = observed;
   if (cronJob === undefined || isOrphanOfSchedule(cronJob, schedule)) return undefined;
   if (isControlledBy(cronJob, schedule.metadata.uid ?? "")) return undefined;
-  const message = `delete CronJob ${cronJob.metadata.name}, or create this schedule under another name: the CronJob does not belong to this schedule, so nothing is backed up`;
+  const message = explainStop(
+    `CronJob ${cronJob.metadata.name} does not belong to this schedule, so nothing is backed up`,
+    "create this schedule under another name",
+    `delete CronJob ${cronJob.metadata.name}`,
+  );
   return { problem: { reason: "NameConflict", message }, requeueMs: 10_000 };
 }
 
@@ -252,11 +261,12 @@ function conflict(observed: ObservedSchedule): Blocker | undefined {
 function unreadyCluster(observed: ObservedSchedule): Blocker | undefined {
   const { cluster, schedule } = observed;
   if (cluster === undefined) {
-    const runningNote =
-      observed.cronJob && !schedule.spec.suspend && !cronJobLacksEncryption(observed)
-        ? "; the CronJob keeps running with the last known members"
-        : "";
-    const message = `there is no EtcdCluster ${schedule.spec.clusterRef.name} in this namespace${runningNote}`;
+    const keepsRunning =
+      observed.cronJob && !schedule.spec.suspend && !cronJobLacksEncryption(observed);
+    const { message } = explain(
+      `there is no EtcdCluster ${schedule.spec.clusterRef.name} in this namespace`,
+      keepsRunning && "The CronJob keeps running with the last known members",
+    );
     return { problem: { reason: "ClusterNotFound", message }, requeueMs: 5_000 };
   }
   const message = whyNoBackupYet(cluster);

@@ -11,6 +11,7 @@ import {
   authenticationOf,
   type EtcdCluster,
   type EtcdUser,
+  explainStop,
   nameInCluster,
   resources,
   type Secret,
@@ -40,8 +41,11 @@ export async function observeUser(
     );
   } catch (error) {
     if (!(error instanceof KubeError && error.status === 403)) throw error;
-    const how = "install the operator with rbac.tls true, which gives the right to read Secrets";
-    return { userProblem: `the operator may not read Secret ${name} of spec.auth: ${how}` };
+    const userProblem = explainStop(
+      `the operator may not read Secret ${name} of spec.auth`,
+      "install the operator with rbac.tls true, which gives the right to read Secrets",
+    );
+    return { userProblem };
   }
   if (secret === undefined) return { userProblem: `Secret ${name} of spec.auth does not exist` };
   const text = (key: string): string =>

@@ -39,7 +39,7 @@ export function accessProblem(facts: Facts): Stop | undefined {
       ? "create a Secret with the username and the password of a user who has the role root, and name it in spec.auth.secretRef.name"
       : `put the username and the password of a user who has the role root into Secret ${secret}`;
   const message = explainStop(
-    `a quorum answers, but it refuses the operator (${denied})${userProblem ? `: ${userProblem}` : ""}`,
+    `a quorum answers, but it refuses the operator (${denied})${userProblem ? `. Also, ${userProblem}` : ""}`,
     advice,
   );
   return { reason: "AccessDenied", message };

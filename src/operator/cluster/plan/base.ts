@@ -1,6 +1,14 @@
 /** Plans the Services and the disruption budget, and stops at name conflicts. */
 
-import { controllerOf, explainStop, isControlledBy, type KubeObject } from "../../types/index.ts";
+import {
+  advise,
+  controllerOf,
+  explain,
+  explainStop,
+  isControlledBy,
+  type KubeObject,
+  manualRemedy,
+} from "../../types/index.ts";
 import {
   buildBudget,
   buildPeerService,
@@ -39,9 +47,10 @@ export function conflicts(facts: Facts): Plan | undefined {
   if (orphan === undefined) return undefined;
   const { kind, name, uid } = orphan;
   if (!mayAdopt) {
-    const message = explainStop(
+    const { message } = explain(
       `${kind} ${name} was left by an earlier EtcdCluster of this name`,
-      "set spec.bootstrap.existingVolumes to Adopt to take it back, or delete it",
+      advise`To take it back, set spec.bootstrap.existingVolumes to Adopt`,
+      advise`Or ${manualRemedy(`delete ${kind} ${name}`, kind === "Secret" ? "the keys in it" : undefined)}`,
     );
     return stopPlan("NameConflict", message, 5_000);
   }
@@ -107,7 +116,8 @@ function nameConflict(kind: string, name: string, controller?: string): Plan {
     controller === undefined
       ? explainStop(
           `${kind} ${name} exists and this cluster does not control it`,
-          `delete or rename ${kind} ${name} if nothing uses it, or choose another name for this EtcdCluster`,
+          "choose another name for this EtcdCluster",
+          `delete or rename ${kind} ${name} if nothing uses it`,
         )
       : explainStop(
           `this cluster needs ${kind} ${name}, which belongs to ${controller} and has to stay`,

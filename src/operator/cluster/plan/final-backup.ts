@@ -3,11 +3,15 @@
  * src/operator/cluster/plan/DESIGN.md#deletion.
  */
 import {
+  advise,
   type EtcdBackup,
   type EtcdCluster,
   type EtcdClusterStatus,
+  editRemedy,
+  explain,
   explainStop,
   type FinalBackupStatus,
+  factsOf,
   hasOwnData,
   hasReason,
   isHandedOver,
@@ -20,7 +24,6 @@ import {
   ranked,
   sharesMembersWithEtcd,
   summaryConditions,
-  withChoice,
 } from "../../types/index.ts";
 import { buildLastBackup, finalBackupFinalizer, finalBackupName } from "../objects/index.ts";
 import type { ObservedFinalBackup } from "../observe/final-backup.ts";
@@ -157,7 +160,9 @@ function planDeletion(observed: ObservedFinalBackup, now: string): FinalBackupPl
     ...waiting,
     step: { kind: "create", object: buildLastBackup(cluster, name, finalBackup.options) },
     refused: (why) =>
-      blocked(`the API server refuses EtcdBackup ${name}: ${why}`, { isFailed: true }),
+      blocked(`the API server refuses EtcdBackup ${name}\nCause: ${why.slice(0, 600)}`, {
+        isFailed: true,
+      }),
   };
 }
 
@@ -185,7 +190,10 @@ function backupProblem({ metadata: { name }, status = {} }: EtcdBackup): string 
   );
   const isBad = phase === "Failed" || phase === "Unknown" || needsUser;
   return isBad
-    ? explainStop(`${reason}: ${message?.slice(0, 600)}`, `fix the cause, ${retryAdvice}`)
+    ? explainStop(
+        `${reason}: ${factsOf(message ?? "").slice(0, 600)}`,
+        `fix the cause, ${retryAdvice}`,
+      )
     : undefined;
 }
 
@@ -201,11 +209,12 @@ function blockDeletion(
   now: string,
 ): FinalBackupPlan {
   const reason = isFailed ? "FinalBackupFailed" : "FinalBackup";
+  const giveUp = editRemedy(
+    { "spec.finalBackup": null },
+    "the writes since the last backup, unless the volumes are kept",
+  );
   const message = isFailed
-    ? withChoice(
-        text.slice(0, 800),
-        "To delete the cluster without a backup, remove spec.finalBackup",
-      )
+    ? explain(text, advise`To delete the cluster without a backup, ${giveUp}`).message
     : text;
   const status = isFailed ? "False" : "True";
   const degraded = isFailed

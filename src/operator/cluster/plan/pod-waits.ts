@@ -25,7 +25,8 @@ import type { Diagnosis } from "./types.ts";
 const freeCapacity = repairRemedy("RunPod", "make room on a node");
 
 export function podProblem({ observed: { podFault: found } }: Facts): Problem | undefined {
-  if (found?.reason !== "PodRefused") return found;
+  if (found === undefined) return undefined;
+  if (found.reason !== "PodRefused") return { reason: found.reason, ...explain(found.message) };
   const admit = repairRemedy(
     "RunPod",
     "Change that policy, or satisfy it in spec.resources, spec.pod or spec.job",
@@ -62,7 +63,7 @@ export function pendingPod(facts: Facts): Diagnosis | undefined {
   const elsewhere =
     isJoining &&
     member.volume?.capacity !== undefined &&
-    advise`It has no vote yet, so if its volume is in the wrong zone, run kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}`;
+    advise`It has no vote yet, so deleting its volume loses no write. If that is in the wrong zone, run kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}`;
   const advice = explain(
     `${member.name} waits for a node`,
     member.pod?.stuck,

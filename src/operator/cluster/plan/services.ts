@@ -148,7 +148,10 @@ export function serviceProblem(facts: Facts): Problem | undefined {
     const refusal = facts.observed.serviceRefusals?.get(name);
     if (refusal === undefined) continue;
     const field = isForMember ? "memberServices" : "clientService";
-    const message = `Service ${name} cannot get the settings of spec.${field}: ${refusal}`;
+    const message = explainStop(
+      `Service ${name} cannot get the settings of spec.${field}. Cause: ${refusal}`,
+      `correct spec.${field}`,
+    );
     return { reason: "ServiceRefused", message };
   }
   return surplusProblem(facts);
@@ -159,7 +162,7 @@ export function surplusProblem(facts: Facts): Problem | undefined {
     const refusal = facts.observed.serviceRefusals?.get(metadata.name);
     if (refusal === undefined) continue;
     const message = explainStop(
-      `the spec no longer asks for Service ${metadata.name}, but it cannot be deleted: ${refusal}`,
+      `the spec no longer asks for Service ${metadata.name}, but it cannot be deleted. Cause: ${refusal}`,
       `delete Service ${metadata.name}, or let the operator delete Services (charts/quoin/rules.yaml)`,
     );
     return { reason: "ServiceRefused", message };

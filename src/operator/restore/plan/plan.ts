@@ -12,11 +12,16 @@ import { storageUri } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import { copiedStatus } from "../../record.ts";
 import {
+  advise,
   cancelledMessage,
+  commandRemedy,
   conditionOf,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  explain,
+  explainStop,
   restoredBy,
+  sideOf,
   type Transition,
   targetOf,
 } from "../../types/index.ts";
@@ -25,7 +30,7 @@ import type { ObservedRestore } from "../observe.ts";
 import { awaitRetention, conflictMessage, preFlight } from "./pre-flight.ts";
 import { safetyBackup, unfinishedSafety } from "./safety-backup.ts";
 import { inPhase, isOver, lookUpWarning, statusFromTransition, withOutcome } from "./status.ts";
-import { end, problemSuffix, type RestorePlan, soonMs, uidOf } from "./types.ts";
+import { end, type RestorePlan, soonMs, uidOf, withClusterProblem } from "./types.ts";
 
 export function planRestore(observed: ObservedRestore): RestorePlan {
   const plan = decide(observed);
@@ -55,9 +60,12 @@ function endIfRecreated(observed: ObservedRestore): RestorePlan | undefined {
   const { phase } = original;
   if (phase && isOver(original))
     return { status: withOutcome(restore, { ...original, phase }, now) };
-  const message =
-    "this is a copy of an EtcdRestore that had not ended or had another spec, and it changes nothing: check the cluster's data, and create an EtcdRestore with another name if it is still needed.";
-  return end(observed, "Rejected", message);
+  return end(
+    observed,
+    "Rejected",
+    "this is a copy of an EtcdRestore that had not ended or had another spec, and it changes nothing",
+    advise`If the cluster's data shows that the restore is still needed, create an EtcdRestore with another name`,
+  );
 }
 
 /** Once the cluster has taken the request, only its controller can stop it. */
@@ -94,14 +102,18 @@ function newCluster(observed: ObservedRestore): RestorePlan {
   }
   if (restoredBy(cluster) !== requestOf(restore)) {
     const what = `another EtcdCluster ${name} was created meanwhile and stays as it is`;
-    return end(observed, "Rejected", `choose another name in spec.clusterRef: ${what}.`);
+    return end(
+      observed,
+      "Rejected",
+      explainStop(what, "create an EtcdRestore with another name in spec.clusterRef"),
+    );
   }
   const transition = cluster.status?.transition;
   const { newClusterToken: token, phase } = restore.status ?? {};
   if (phase === "Growing" && token !== undefined && transition?.token !== token)
     return endOverwritten(observed, cluster, token);
   if (transition === undefined) {
-    const message = `EtcdCluster ${name} is starting${problemSuffix(cluster)}`;
+    const message = withClusterProblem(`EtcdCluster ${name} is starting`, cluster);
     return {
       status: inPhase(restore, "Restoring", message, now, uidOf(cluster)),
       requeueMs: soonMs,
@@ -131,7 +143,7 @@ function inPlace(observed: ObservedRestore): RestorePlan {
   const other = conflictMessage(observed, cluster);
   if (other !== undefined) return end(observed, "Rejected", other);
   if (phase === "Restoring") {
-    const message = `asked the cluster to restore${problemSuffix(cluster)}`;
+    const message = withClusterProblem("asked the cluster to restore", cluster);
     return { status: inPhase(restore, "Restoring", message, now), requeueMs: soonMs };
   }
   return safetyBackup(observed, cluster);
@@ -149,9 +161,7 @@ function mirrorTransition(
     ? (transition.message ?? "")
     : activityText(observed, cluster, transition);
   const hasWarning = warning === undefined || progressMessage.includes(warning.replace(/\.$/, ""));
-  const message = hasWarning
-    ? progressMessage
-    : `${progressMessage.replace(/\.$/, "")}. ${warning}`;
+  const { message } = explain(progressMessage, !hasWarning && warning);
   const progress = done ? undefined : cluster.status?.progress;
   const more = {
     newClusterToken: transition.token,
@@ -194,8 +204,8 @@ function activityText(
   const isLate =
     restore.spec.cancel === true &&
     (transition.phase === "Switching" || transition.phase === "Growing");
-  const late = isLate ? "; spec.cancel came after the switch and has no effect" : "";
-  return `${served}${work}${late}${problemSuffix(cluster, transition)}`;
+  const late = isLate && "spec.cancel came after the switch and has no effect";
+  return withClusterProblem(explain(`${served}${work}`, late).message, cluster, transition);
 }
 
 /** A later transition has overwritten this one. The cluster's token shows whether it succeeded. */
@@ -212,6 +222,7 @@ function endOverwritten(
   return end(
     observed,
     "Failed",
-    "another restore or recovery of this cluster followed; see the cluster's status.",
+    "another restore or recovery of this cluster followed",
+    advise`To see its outcome, ${commandRemedy(sideOf(cluster), ["status"])}`,
   );
 }

@@ -5,23 +5,33 @@ import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { canonical } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import {
+  advise,
   droppedRestoreFieldAdvice,
   type EtcdCluster,
   type EtcdRestore,
+  explain,
+  explainStop,
   hasOwnData,
   hasTarget,
   lifeOf,
+  manualRemedy,
   type PastRestore,
   pastRestore,
   restoredBy,
   restoreObstacle,
-  withLastLine,
 } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { withoutQuorumMs } from "./safety-backup.ts";
 import { findSource } from "./source.ts";
 import { inPhase } from "./status.ts";
-import { awaitPreFlight, end, problemSuffix, type RestorePlan, soonMs } from "./types.ts";
+import {
+  awaitPreFlight,
+  end,
+  type RestorePlan,
+  soonMs,
+  unchanged,
+  withClusterProblem,
+} from "./types.ts";
 
 /**
  * Checks the cluster and finds the backup. Both are written to status before anything is created,
@@ -37,7 +47,8 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
     return end(
       observed,
       "Failed",
-      withLastLine(dropped, "In either case, first delete this EtcdRestore, which changed nothing"),
+      dropped,
+      "This EtcdRestore changed nothing. Delete it before you take either choice",
     );
   }
   if (isNew && cluster !== undefined && restoredBy(cluster) !== requestOf(restore)) {
@@ -45,19 +56,25 @@ export function preFlight(observed: ObservedRestore): RestorePlan {
     return end(
       observed,
       "Rejected",
-      `choose another name in spec.clusterRef, or mode InPlace: ${what}.`,
+      what,
+      advise`To restore beside it, create an EtcdRestore with another name in spec.clusterRef`,
+      advise`To replace its data, ${manualRemedy("create one with mode InPlace", "its writes after the backup")}`,
     );
   }
   if (!isNew) {
     if (cluster === undefined) {
       return wait(
-        `There is no EtcdCluster ${name} in this namespace: create it, or use mode NewCluster.`,
+        explainStop(
+          `there is no EtcdCluster ${name} in this namespace`,
+          "create it",
+          "use mode NewCluster",
+        ),
       );
     }
     if (lifeOf(cluster).kind === "New") {
       // The cluster may yet adopt existing volumes. Those list its past restores, and may show that
       // a request of this name has run already.
-      return wait(`Waiting for EtcdCluster ${name} to start${problemSuffix(cluster)}.`);
+      return wait(withClusterProblem(`waiting for EtcdCluster ${name} to start`, cluster));
     }
     const before = findPastRestore(cluster, restore);
     if (before !== undefined) return endRepeatedRequest(observed, before);
@@ -87,8 +104,13 @@ function failedBefore(observed: ObservedRestore, cluster: EtcdCluster): RestoreP
   const { name } = observed.restore.metadata;
   const before = cluster.status?.failedRestores?.find((it) => it.name === name);
   if (before === undefined || before.clusterUID === cluster.metadata.uid) return undefined;
-  const message = `An EtcdRestore of this name failed at ${before.time}, before EtcdCluster ${cluster.metadata.name} was created again. Nothing was changed: give the request another name if it is still needed.`;
-  return end(observed, "Rejected", message, { targetUID: before.clusterUID });
+  const { message } = explain(
+    `an EtcdRestore of this name failed at ${before.time}, before EtcdCluster ${cluster.metadata.name} was created again`,
+    unchanged,
+    advise`If the restore is still needed, give the request another name`,
+  );
+  const more = { targetUID: before.clusterUID };
+  return { status: inPhase(observed.restore, "Rejected", message, observed.now, more) };
 }
 
 /**
@@ -116,15 +138,14 @@ function endRepeatedRequest(
   const isTargeted = hasTarget(source) || hasTarget(jsonFields(requestedSource ?? "{}"));
   const isSameFile = !isTargeted && isDeepStrictEqual(asked?.location, location);
   const isOther = mayDiffer && !isSameFile;
-  const what = `An EtcdRestore of this name restored EtcdCluster ${clusterRef.name} at ${time}, from ${location?.key}`;
-  const advice = "Nothing was changed: give the request another name to restore once more";
-  if (isOther)
-    return end(
-      observed,
-      "Rejected",
-      `${what}, and not from ${(isTargeted ? undefined : asked?.uri) ?? canonical(source)}. ${advice}.`,
-    );
-  return { status: inPhase(restore, "Completed", `${what}. ${advice}.`, now) };
+  const other = (isTargeted ? undefined : asked?.uri) ?? canonical(source);
+  const { message } = explain(
+    `an EtcdRestore of this name restored EtcdCluster ${clusterRef.name} at ${time}`,
+    `It did so from ${location?.key}${isOther ? `, and not from ${other}` : ""}`,
+    unchanged,
+    advise`To restore once more, give the request another name`,
+  );
+  return { status: inPhase(restore, isOther ? "Rejected" : "Completed", message, now) };
 }
 
 /**
@@ -152,7 +173,10 @@ export function awaitRetention({
   }
   const { kind, name, waitedMs } = pruner;
   if (waitedMs >= prunerWaitMsMax[kind]) return undefined;
-  const message = `found ${source?.uri}; waiting for ${kind} ${name}, whose retention may delete it. Nothing was changed so far`;
+  const { message } = explain(
+    `waiting for ${kind} ${name}, whose retention may delete ${source?.uri}`,
+    `${unchanged} so far`,
+  );
   return { status: inPhase(restore, "PreFlight", message, now), requeueMs: soonMs };
 }
 
@@ -165,20 +189,34 @@ export function conflictMessage(
   cluster: EtcdCluster,
 ): string | undefined {
   const obstacle = restoreObstacle(cluster);
+  const title = `EtcdCluster ${cluster.metadata.name}`;
+  const rejection = (why: string, step: string, ...others: string[]): string =>
+    explainStop(
+      `${why}. This EtcdRestore changed nothing`,
+      `${step}, then create a new EtcdRestore`,
+      ...others,
+    );
+  const elsewhere = "restore into a new cluster";
   if (obstacle === "Hibernated") {
-    return `wake EtcdCluster ${cluster.metadata.name} and wait until it is Available or reports a lost quorum, then create a new EtcdRestore: it is hibernated. This one changed nothing.`;
+    const step = `wake ${title} and wait until it is Available or reports a lost quorum`;
+    return rejection(`${title} is hibernated`, step);
   }
-  if (obstacle === "Standby") {
-    return `restore into a new cluster, or promote EtcdCluster ${cluster.metadata.name} first: it is a standby. This one changed nothing.`;
-  }
+  if (obstacle === "Standby") return rejection(`${title} is a standby`, "promote it", elsewhere);
   if (obstacle === "Handover") {
-    return `restore into a new cluster, or withdraw the handover of EtcdCluster ${cluster.metadata.name} or reopen it first: it is closed, or about to be. This one changed nothing.`;
+    const step = "withdraw the handover or reopen the cluster";
+    return rejection(`${title} is closed, or about to be`, step, elsewhere);
   }
-  if (obstacle === "Import") {
-    return `restore into a new cluster, or wait until the import of EtcdCluster ${cluster.metadata.name} has completed. This one changed nothing.`;
-  }
+  if (obstacle === "Import")
+    return rejection(
+      `${title} is being imported`,
+      "wait until the import has completed",
+      elsewhere,
+    );
   const waitFor = (what: string, phase: string): string =>
-    `wait for ${what} of this cluster (${phase}), then create a new EtcdRestore: only one can run at a time. This one changed nothing.`;
+    rejection(
+      `only one restore can run at a time, and ${what} is under way (${phase})`,
+      "wait for it",
+    );
   if (preparing !== undefined) return waitFor(`restore ${requestOf(preparing)}`, "SafetyBackup");
   const transition = cluster.status?.transition;
   if (transition?.request === requestOf(restore)) return undefined;

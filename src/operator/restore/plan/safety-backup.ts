@@ -2,16 +2,23 @@
 
 import { isEnded } from "../../backup/plan/backup.ts";
 import {
+  advise,
   conditionOf,
   type EtcdBackup,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  explain,
+  explainStop,
+  factsOf,
   lifeOf,
 } from "../../types/index.ts";
 import { buildSafetyBackup, encryptionOf, isSafetyOf, safetyBackupName } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
-import { end, laterMs, type RestorePlan, soonMs } from "./types.ts";
+import { end, laterMs, type RestorePlan, soonMs, unchanged } from "./types.ts";
+
+const skipSafety =
+  "create a new EtcdRestore with spec.safetyBackup.skip. Only the old volumes then keep the present data";
 
 /** Backs up the cluster's current data first, if it has a quorum. */
 export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan {
@@ -43,12 +50,23 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
     const encryption = encryptionOf(restore) ?? observed.inheritedEncryption;
     const { uri = "" } = restore.status?.source ?? {};
     if (encryption === undefined && uri.endsWith(".age")) {
-      const message = `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists. Nothing was changed. Create a new EtcdRestore with spec.encryption.identitySecretRef.`;
-      return end(observed, "Failed", message);
+      return end(
+        observed,
+        "Failed",
+        `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists`,
+        unchanged,
+        advise`To go on, create a new EtcdRestore with spec.encryption.identitySecretRef`,
+      );
     }
     if (encryption === undefined && observed.lostEncryption !== undefined) {
-      const message = `the safety backup would not be encrypted, because ${observed.lostEncryption} has lost its spec.encryption. Nothing was changed. Apply this operator's definitions, then create a new EtcdRestore with spec.encryption or spec.safetyBackup.skip.`;
-      return end(observed, "Failed", message);
+      return end(
+        observed,
+        "Failed",
+        `the safety backup would not be encrypted, because ${observed.lostEncryption} has lost its spec.encryption`,
+        unchanged,
+        advise`To go on, apply this operator's definitions, then create a new EtcdRestore with spec.encryption`,
+        advise`Or ${skipSafety}`,
+      );
     }
     const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
     return {
@@ -58,20 +76,27 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
     };
   }
   if (!own) {
-    const message = `EtcdBackup ${name} exists and does not belong to this restore: delete it (its artifact stays)`;
+    const message = explainStop(
+      `EtcdBackup ${name} exists and does not belong to this restore`,
+      "delete it (its artifact stays)",
+    );
     return { status: status(message), requeueMs: laterMs };
   }
   const { phase = "Pending", message: why, progress } = safety.status ?? {};
   if (phase === "Failed" || phase === "Unknown") {
-    const next =
-      "Nothing was changed. Fix the cause and create a new EtcdRestore, or create one with spec.safetyBackup.skip";
     return end(
       observed,
       "Failed",
-      `safety backup ${name} is ${phase}: ${why ?? "no reason given"} ${next}.`,
+      `safety backup ${name} is ${phase}`,
+      why && `Cause: ${factsOf(why)}`,
+      unchanged,
+      advise`To go on, fix the cause, and create a new EtcdRestore`,
+      advise`Or ${skipSafety}`,
     );
   }
-  const message = `safety backup ${name} is ${phase}${why === undefined ? "" : `: ${why}`}`;
+  const { message } = explain(
+    `safety backup ${name} is ${phase}${why === undefined ? "" : `: ${factsOf(why)}`}`,
+  );
   return { status: status(message, progress ? { progress } : {}), requeueMs: 2_000 };
 }
 
@@ -92,8 +117,10 @@ function awaitAdopted(
   const life = lifeOf(cluster);
   const hasSeed = life.kind === "Seeding" || (life.kind === "Formed" && life.origin === "Seed");
   if (!isStarting || hasSeed || withoutQuorumMs(cluster, now) === undefined) return undefined;
-  const message =
-    "waiting up to 5 minutes for the adopted members to answer, to back them up. To restore at once, cancel this request and create one with spec.safetyBackup.skip";
+  const { message } = explain(
+    "waiting up to 5 minutes for the adopted members to answer, to back them up",
+    advise`To restore at once, cancel this request, and ${skipSafety}`,
+  );
   const status = inPhase(restore, "SafetyBackup", message, now);
   const waitedMs = Date.parse(now) - Date.parse(status.phases?.at(-1)?.startTime ?? now);
   return waitedMs < startMs ? { status, requeueMs: 2_000 } : undefined;

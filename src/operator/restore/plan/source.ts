@@ -13,11 +13,19 @@ import {
 } from "../../cluster/objects/index.ts";
 import type { Resolution } from "../../cluster/observe/index.ts";
 import { lookUp } from "../../cluster/plan/index.ts";
-import { type EtcdCluster, type ResolvedSource, withLastLine } from "../../types/index.ts";
+import { advise, type EtcdCluster, type ResolvedSource } from "../../types/index.ts";
 import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
-import { awaitPreFlight, end, type RestorePlan, soonMs, uidOf } from "./types.ts";
+import {
+  awaitPreFlight,
+  end,
+  type RestorePlan,
+  soonMs,
+  tryAgain,
+  uidOf,
+  unchanged,
+} from "./types.ts";
 
 /** A source that was applied together with the request shows up within this time. */
 const sourceMsMax = 30_000;
@@ -37,17 +45,16 @@ export function findSource(observed: ObservedRestore): RestorePlan {
     return searchStorage(observed, resolution.search, lookUpCluster);
   }
   if (resolution === undefined || resolution.kind === "search" || resolution.kind === "follow") {
-    return awaitPreFlight(observed, "Looking for the backup.");
+    return awaitPreFlight(observed, "looking for the backup");
   }
-  const what = `${resolution.reason}: ${resolution.message}.`;
-  if (resolution.kind === "unfit") return end(observed, "Failed", `${what} Nothing was changed.`);
+  const what = `${resolution.reason}: ${resolution.message}`;
+  if (resolution.kind === "unfit") return end(observed, "Failed", what, tryAgain);
   const mayWait =
     restore.spec.mode === "NewCluster" ||
     resolution.reason === "BackupNotReady" ||
     msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;
   if (mayWait) return awaitPreFlight(observed, what);
-  const next = "Nothing was changed. Create a new EtcdRestore when the backup exists.";
-  return end(observed, "Failed", `${what} ${next}`);
+  return end(observed, "Failed", what, tryAgain);
 }
 
 function latchSource(
@@ -58,14 +65,17 @@ function latchSource(
   const isNew = restore.spec.mode === "NewCluster";
   const isLater = takenAt && msSince(restore.metadata.creationTimestamp, takenAt) > sourceMsMax;
   if (!isNew && lookUpJob !== undefined && isLater) {
-    const message = `${source.uri} was taken at ${takenAt}, after this request, so it may have the data that was to be replaced. Nothing was changed. Create a new EtcdRestore, and name an older backup by its key if you need that.`;
-    return end(observed, "Failed", message);
+    return end(
+      observed,
+      "Failed",
+      "the backup was taken after this request, so it may have the data that was to be replaced",
+      `${source.uri} was taken at ${takenAt}`,
+      unchanged,
+      advise`To go on, create a new EtcdRestore, and name an older backup by its key if you need that`,
+    );
   }
   const refusal = refusedSize(observed, source);
-  if (refusal !== undefined) {
-    const next = "Nothing was changed. Fix the cause, then create a new EtcdRestore.";
-    return end(observed, "Failed", withLastLine(refusal, next));
-  }
+  if (refusal !== undefined) return end(observed, "Failed", refusal, tryAgain);
   const more = isNew ? { source } : { source, ...uidOf(cluster) };
   const status = inPhase(restore, "PreFlight", `found ${sourceText(source)}`, now, more);
   if (warning === undefined) return { status, requeueMs: 0 };
@@ -118,12 +128,7 @@ function searchStorage(
   const result = lookUp(search, job, lookUpJob);
   if (result.kind === "found") return latchSource(observed, result);
   const { kind, message, next } = result;
-  const fail = (why: string): RestorePlan =>
-    end(
-      observed,
-      "Failed",
-      `${why}. Nothing was changed. Fix the cause, then create a new EtcdRestore.`,
-    );
+  const fail = (why: string): RestorePlan => end(observed, "Failed", why, tryAgain);
   // With a schedule, an early failure may pass. The schedule may have been applied with the
   // request, and be about to finish its first backup. Or its archive may not yet have reached a
   // very recent time to restore.
@@ -132,10 +137,10 @@ function searchStorage(
     msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;
   if (isInPlace && !isEarly && (kind === "failed" || kind === "empty")) return fail(message);
   if (isInPlace && msSince(restore.status?.startTime, now) >= lookUpMsMax) {
-    return fail(`No backup was found within ${lookUpMsMax / 60_000} minutes: ${message}`);
+    return fail(`no backup was found within ${lookUpMsMax / 60_000} minutes\n${message}`);
   }
   return {
-    ...awaitPreFlight(observed, `${message}.`),
+    ...awaitPreFlight(observed, message),
     ...(next === "create" ? { make: job } : {}),
     ...(next === "delete" ? { deletesLookUpJob: true } : {}),
     ...(kind === "running" || isInPlace ? { requeueMs: soonMs } : {}),

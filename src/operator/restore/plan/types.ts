@@ -1,10 +1,17 @@
 /** The plan of an EtcdRestore, and what its parts share. */
 import {
+  advise,
+  commandRemedy,
   conditionOf,
   type EtcdCluster,
   type EtcdRestoreStatus,
+  explain,
+  factsOf,
   hasReason,
   type KubeObject,
+  linesOf,
+  type MessageLine,
+  sideOf,
   type Transition,
 } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
@@ -25,20 +32,24 @@ export interface RestorePlan {
 export const soonMs = 1_000;
 export const laterMs = 10_000;
 
+/** `summary` and `lines` are those of `explain`. */
 export function end(
-  observed: ObservedRestore,
+  { restore, now }: ObservedRestore,
   phase: "Failed" | "Rejected",
-  message: string,
-  more: Partial<EtcdRestoreStatus> = {},
+  summary: string,
+  ...lines: readonly MessageLine[]
 ): RestorePlan {
-  return { status: inPhase(observed.restore, phase, message, observed.now, more) };
+  return { status: inPhase(restore, phase, explain(summary, ...lines).message, now) };
 }
+
+export const unchanged = "Nothing was changed";
+export const tryAgain = `${unchanged}. Once the cause is fixed, create a new EtcdRestore`;
 
 export const awaitPreFlight = (
   { restore, now }: ObservedRestore,
   message: string,
 ): RestorePlan => ({
-  status: inPhase(restore, "PreFlight", `${message} Nothing was changed so far.`, now),
+  status: inPhase(restore, "PreFlight", explain(message, `${unchanged} so far`).message, now),
   requeueMs: laterMs,
 });
 
@@ -46,23 +57,32 @@ export const uidOf = (cluster: EtcdCluster | undefined): Pick<EtcdRestoreStatus,
   cluster?.metadata.uid === undefined ? {} : { targetUID: cluster.metadata.uid };
 
 /**
- * Why the cluster makes no progress, as a suffix for a message. `transition` is this restore, once
- * it runs.
+ * Adds to a message why the cluster makes no progress. `transition` is this restore, once it runs.
  */
-export function problemSuffix(cluster: EtcdCluster, transition?: Transition): string {
-  if (cluster.spec.paused === true) {
-    return "; waiting: spec.paused of the cluster is true, and nothing is changed until it is removed";
-  }
+export const withClusterProblem = (
+  message: string,
+  cluster: EtcdCluster,
+  transition?: Transition,
+): string => explain(message, ...clusterProblem(cluster, transition)).message;
+
+function clusterProblem(cluster: EtcdCluster, transition?: Transition): MessageLine[] {
+  if (cluster.spec.paused === true)
+    return ["The cluster is paused", advise`To go on, remove spec.paused from the EtcdCluster`];
   // Degraded may show the lost quorum instead. But the restore waits for the user's choice of a side.
   const lost = cluster.status?.problems?.find((it) => hasReason(it, "TurnLost"));
-  if (lost !== undefined) return `; now: ${lost.message}`;
-  const degraded = conditionOf(cluster, "Degraded");
-  if (degraded?.status !== "True") return "";
+  if (lost !== undefined) return linesOf(`The cluster reports TurnLost: ${lost.message}`);
+  const problem = conditionOf(cluster, "Degraded");
+  if (problem?.status !== "True") return [];
+  const showStatus = commandRemedy(sideOf(cluster), ["status"]);
   // Any other problem is that of the restore's own Job or seed, or holds it up.
-  if (degraded.reason !== "QuorumLost") return `; now: ${degraded.message}`;
+  if (problem.reason !== "QuorumLost") {
+    return [
+      `The cluster reports ${problem.reason}: ${factsOf(problem.message)}`,
+      advise`To see what to do, ${showStatus}`,
+    ];
+  }
   // The incident's message would advise the restore that is running.
   if (transition !== undefined && transition.phase !== "Growing")
-    return "; clients are not served until the switch";
-  const { namespace, name } = cluster.metadata;
-  return `; the cluster reports QuorumLost\n- If that lasts, run kubectl quoin -n ${namespace} status ${name}`;
+    return ["Clients are not served until the switch"];
+  return ["The cluster reports QuorumLost", advise`If that lasts, ${showStatus}`];
 }

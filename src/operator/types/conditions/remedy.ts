@@ -117,23 +117,39 @@ const oneLine = (text: string): string => text.trim().replace(/\s*\n\s*/g, " ");
 
 const factLine = (fact: string): string => oneLine(fact).replace(/(?<![.!?])$/, ".");
 
-const canLose = ({ remedies = [] }: Advice): boolean => remedies.some((it) => it.loses);
+/** Reads the words of `remedyText`, because a stored message has no remedies. */
+export const namesLoss = (choice: string): boolean =>
+  /\(this loses |accept the loss of /.test(choice);
+
+/** The lines of a finished message, as `explain` takes them. */
+export const linesOf = (message: string): (string | Advice)[] =>
+  message
+    .trim()
+    .split(/\n(?!\s)/)
+    .map((it) => (it.startsWith("- ") ? { message: it.slice(2).replaceAll("\n  ", "\n") } : it));
+
+/** Another resource's message as one fact. Its choices are left out, because they are not this one's. */
+export const factsOf = (message: string): string =>
+  linesOf(message)
+    .flatMap((it) => (typeof it === "string" && it !== "" ? factLine(it) : []))
+    .join(" ");
 
 /**
  * Lays out a message: what is wrong, then the facts, then the choices. Those that lose nothing come
  * first, and the others keep their order. A choice has no full stop, because it may end with a
  * command to copy.
  *
- * `summary` may quote a Job or Kubernetes, so all after its first sentence becomes a fact.
+ * `summary` may quote a Job or Kubernetes, so all after its first sentence becomes a fact. It may
+ * also be a finished message, to which the lines are then added.
  */
-export function explain(summary: string, ...lines: readonly MessageLine[]): Required<Advice> {
-  const [first = "", ...more] = oneLine(summary).split(/\. (?=[A-Z])/);
-  const facts = [more.join(". "), ...lines].flatMap((it) =>
-    typeof it === "string" && it !== "" ? factLine(it) : [],
-  );
+export function explain(summary: string, ...added: readonly MessageLine[]): Required<Advice> {
+  const [head = "", ...own] = linesOf(summary);
+  const [first = "", ...more] = oneLine(adviceOf(head).message).split(/\. (?=[A-Z])/);
+  const lines = [more.join(". "), ...own, ...added];
+  const facts = lines.flatMap((it) => (typeof it === "string" && it !== "" ? factLine(it) : []));
   const choices = lines
     .filter((it) => typeof it === "object")
-    .sort((a, b) => Number(canLose(a)) - Number(canLose(b)))
+    .sort((a, b) => Number(namesLoss(a.message)) - Number(namesLoss(b.message)))
     .map((it) => ({ ...it, message: `- ${it.message.replaceAll("\n", "\n  ")}` }));
   return joinAdvice([first.replace(/\.$/, ""), ...facts, ...choices], "\n");
 }
@@ -142,10 +158,3 @@ export function explain(summary: string, ...lines: readonly MessageLine[]): Requ
 export const explainStop = (summary: string, ...steps: readonly string[]): string =>
   explain(summary, ...steps.map((step, at) => advise`${at === 0 ? "To go on," : "Or"} ${step}`))
     .message;
-
-/** Adds a last line to a finished message. */
-export const withLastLine = (message: string, note: string): string =>
-  `${message}\n${factLine(note)}`;
-
-/** Adds a last choice to a finished message. */
-export const withChoice = (message: string, choice: string): string => `${message}\n- ${choice}`;

@@ -129,7 +129,10 @@ async function unbound(
   const filter = volume.spec?.storageClassName ? "type=Warning" : "reason=FailedBinding";
   const event = await lastEvent(volume, `regarding.uid=${uid},${filter}`, source);
   return (
-    event && { reason: "VolumeUnbound", message: `volume ${name} is not bound: ${noteOf(event)}` }
+    event && {
+      reason: "VolumeUnbound",
+      message: `volume ${name} is not bound. Cause: ${noteOf(event)}`,
+    }
   );
 }
 
@@ -144,7 +147,7 @@ async function evicted(
   if (pods.some((pod) => pod.metadata.name === name && isReady(pod))) return undefined;
   const event = await lastEvent(set, `regarding.name=${name},reason=Evicted`, source);
   if (event === undefined || nowMs - timeOf(event) > evictionMs) return undefined;
-  return { reason: "MemberEvicted", message: `pod ${name} was evicted: ${noteOf(event)}` };
+  return { reason: "MemberEvicted", message: `pod ${name} was evicted. Cause: ${noteOf(event)}` };
 }
 
 const noteOf = ({ note = "" }: KubeEvent): string => note.slice(0, noteMax);

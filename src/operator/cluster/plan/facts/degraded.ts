@@ -7,10 +7,10 @@
 
 import {
   conditionOf,
+  explain,
   type FoundProblem,
   firstLine,
   type Problem,
-  withLastLine,
 } from "../../../types/index.ts";
 import type { Plan } from "../types.ts";
 import type { Facts } from "./facts.ts";
@@ -24,10 +24,7 @@ const addedCause = /\nAlso [A-Z]\w+: .*$|^.*; also: /;
  */
 export function withCause({ reason, message }: Problem, cause: FoundProblem | undefined): Problem {
   if (cause === undefined || cause.reason === reason) return { reason, message };
-  return {
-    reason,
-    message: withLastLine(message, `Also ${cause.reason}: ${firstLine(cause.message)}`),
-  };
+  return { reason, message: `${message}\nAlso ${cause.reason}: ${firstLine(cause.message)}.` };
 }
 
 /**
@@ -66,16 +63,18 @@ export function problemOfLastAttempt(
 }
 
 /** Status identifies a step only by its message, so the failure begins with that. */
+const stepPrefix = (plan: Plan): string => `${firstLine(plan.message)}: `;
+
 export const stepFailure = (plan: Plan, error: string): Problem => ({
   reason: "StepFailed",
-  message: `${firstLine(plan.message)}: ${error}`.slice(0, 1_000),
+  message: explain(`${stepPrefix(plan)}the step has failed`, `Cause: ${error.slice(0, 1_000)}`)
+    .message,
 });
 
 /** A step's failure stays in status while the same step is tried again. */
 export function lastFailure(facts: Facts, plan: Plan): Problem | undefined {
   const last = conditionOf(facts.cluster, "Degraded");
-  const isSame =
-    last?.reason === "StepFailed" && last.message.startsWith(stepFailure(plan, "").message);
+  const isSame = last?.reason === "StepFailed" && last.message.startsWith(stepPrefix(plan));
   if (!isSame || plan.step === undefined) return undefined;
   return { reason: "StepFailed", message: last.message };
 }

@@ -9,6 +9,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   epochOf,
+  explain,
   type HeldEpoch,
   type Life,
   lifeOf,
@@ -269,7 +270,13 @@ export const waitPlan = (reason: PlanReason, message: string, requeueMs = 2_000)
 export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
   pod?.stuck === undefined
     ? wait
-    : { ...wait, problem: { reason: "MemberStuck", message: `${name}: ${pod.stuck}` } };
+    : {
+        ...wait,
+        problem: {
+          reason: "MemberStuck",
+          ...explain(`${name} does not start`, `Cause: ${pod.stuck}`),
+        },
+      };
 
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;

@@ -5,7 +5,10 @@
 import { neededRelease } from "../../../../backup/index.ts";
 import { binarySize } from "../../../../lib/text/sizes.ts";
 import {
+  advise,
   enterPhase,
+  explain,
+  explainStop,
   type FilledSeed,
   hasReason,
   inResourceTerms,
@@ -184,18 +187,35 @@ export function inheritedAncestors({ status }: Facts, transition: Transition): L
   return ancestors.length > 0 ? { ancestors } : {};
 }
 
+/** The release that a restore Job needs, if it has failed because its image is too old. */
+export const neededImage = (
+  report: JobFailure,
+  isStandbyWithHistory: boolean,
+): string | undefined => neededRelease(report, isStandbyWithHistory ? "standbyHistory" : "archive");
+
 /** The message of a failed restore Job, and how to find the key if that was wrong. */
 export function failureAdvice(report: JobFailure, isStandbyWithHistory = false): string {
-  const needed = neededRelease(report, isStandbyWithHistory ? "standbyHistory" : "archive");
+  const needed = neededImage(report, isStandbyWithHistory);
   if (needed !== undefined) {
     const upgrade = `set spec.version or spec.image to ${needed}`;
     return isStandbyWithHistory
-      ? `The cluster's image is too old to move a standby to another history. To go on, ${upgrade}, or remove source.history.`
-      : `The cluster's image is too old for this restore. To go on, ${upgrade}. It said: ${report.message}`;
+      ? explainStop(
+          "the cluster's image is too old to move a standby to another history",
+          upgrade,
+          "remove source.history",
+        )
+      : explainStop(
+          `the cluster's image is too old for this restore. It said: ${report.message}`,
+          upgrade,
+        );
   }
   const message = inResourceTerms(report.message);
   return hasReason(report, "ArtifactMissing")
-    ? `${message} kubectl quoin backup list shows the keys, and a location without a key takes the newest verified backup.`
+    ? explain(
+        message,
+        advise`To take the newest verified backup, give a location without a key`,
+        advise`To see the keys, run kubectl quoin backup list`,
+      ).message
     : message;
 }
 

@@ -23,7 +23,6 @@ import {
   sideOf,
   type Transition,
   usedTakeOver,
-  withLastLine,
 } from "../../../types/index.ts";
 import {
   type BackupSearch,
@@ -176,7 +175,7 @@ export function bootstrapFilled(facts: Facts): Plan | undefined {
   const seed = facts.members.find((it) => it.name === transition?.seed);
   const refusal = transition && refusedSize(facts, transition, seed);
   if (refusal !== undefined) {
-    const message = withLastLine(refusal, "No cluster was formed and the backup is untouched");
+    const { message } = explain(refusal, "No cluster was formed and the backup is untouched");
     const wait = waitPlan("Restoring", "the backup does not fit", 10_000);
     return { ...wait, problem: { reason: "RestoreFailed", message } };
   }

@@ -64,7 +64,7 @@ import {
   withProgress,
   withStuckPod,
 } from "../facts/facts.ts";
-import { failureAdvice, reasonOf, seedSourceOf } from "../facts/phases.ts";
+import { failureAdvice, neededImage, reasonOf, seedSourceOf } from "../facts/phases.ts";
 import { pullSource } from "../import/snapshot.ts";
 import { loginVersionInDigest, syncJob } from "../job.ts";
 import { hasOtherClass } from "../members/other-storage.ts";
@@ -505,14 +505,14 @@ function awaitJob(facts: Facts, { seed, source, reason }: NewIncarnation, job: O
   if (failure !== undefined && !isResuming) {
     const { reason: code = "Failed" } = failure;
     const history = facts.intent.restore?.source.history;
-    const advice = failureAdvice(
-      failure,
-      facts.observed.standby !== undefined && history !== undefined,
-    );
+    const isStandbyWithHistory = facts.observed.standby !== undefined && history !== undefined;
+    // The same image would fail again, and a new one replaces the Job.
+    const isTooOld = neededImage(failure, isStandbyWithHistory) !== undefined;
+    const steps = isTooOld ? [] : remedies(facts, failure, source, retry);
     const shown = explain(
-      `${code}: ${advice}`,
+      `${code}: ${failureAdvice(failure, isStandbyWithHistory)}`,
       `No cluster was formed and the ${source.kind === "pull" ? "old cluster" : "backup"} is untouched`,
-      ...remedies(facts, failure, source, retry).map((it) => advise`${repairRemedy("FixJob", it)}`),
+      ...steps.map((it) => advise`${repairRemedy("FixJob", it)}`),
     );
     const wait = waitPlan(reason, `Job ${name} failed: ${code}`, 5_000);
     return { ...wait, problem: { reason: "RestoreFailed", ...shown } };

@@ -8,7 +8,14 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { explainStop, optionsOf } from "../../../types/index.ts";
+import {
+  advise,
+  explain,
+  explainStop,
+  factsOf,
+  firstLine,
+  optionsOf,
+} from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts/facts.ts";
@@ -56,9 +63,12 @@ function failedLearner(facts: Facts, member: ObservedMember): Plan | undefined {
   const { exit, restarts = 0 } = member.pod ?? {};
   if (exit === undefined || restarts < 2 || member.probe !== undefined) return undefined;
   if (exit.code === exitJoin || lossOf(facts.cluster, member) !== undefined) return undefined;
-  const advice = "fix the cause, or delete this EtcdCluster to cancel the import";
   return blocked(
-    explainStop(`learner ${member.name} exits with code ${exit.code}: ${exit.message}`, advice),
+    explainStop(
+      `learner ${member.name} exits with code ${exit.code}: ${exit.message}`,
+      "fix the cause",
+      "delete this EtcdCluster to cancel the import, which loses no write",
+    ),
   );
 }
 
@@ -137,19 +147,19 @@ function awaitBackup(facts: Facts): Plan | undefined {
     const object = buildLastBackup(facts.cluster, name, optionsOf(schedule));
     return stepPlan({ kind: "create", object }, reason, `taking backup ${name}`);
   }
-  const { phase, reason: why, message, progress, possiblyStale } = backup.status ?? {};
+  const { phase, reason: why, message = "", progress, possiblyStale } = backup.status ?? {};
   if (possiblyStale || phase === "Failed" || phase === "Unknown") {
-    const what = possiblyStale ? "it was taken without a quorum" : message;
+    const what = possiblyStale ? "it was taken without a quorum" : factsOf(message);
     return blocked(
       explainStop(
-        `backup ${name} cannot be used: ${what}`,
+        `backup ${name} cannot be used. Cause: ${what}`,
         `fix the cause, then delete EtcdBackup ${name} to try again`,
       ),
     );
   }
   if (phase === "Succeeded")
     return latchImport(facts, { backup: name }, `backup ${name} succeeded`);
-  const detail = why === undefined || why === "Running" ? "" : ` (${message})`;
+  const detail = why === undefined || why === "Running" ? "" : ` (${firstLine(message)})`;
   return withProgress(waitPlan(reason, `waiting for backup ${name}${detail}`, 1_000), progress);
 }
 
@@ -166,7 +176,10 @@ export function awaitConsent(facts: Facts): Plan | undefined {
     servicesRefusal(facts);
   if (fault !== undefined) return blocked(fault);
   if (requestedImport(facts)?.takeOver === true) return undefined;
-  const message =
-    "set spec.bootstrap.import.takeOver to true to replace the old members, or delete this EtcdCluster to cancel the import";
+  const { message } = explain(
+    "the import waits for your consent to replace the old members",
+    advise`To replace them, set spec.bootstrap.import.takeOver to true`,
+    advise`To cancel the import, which loses no write, delete this EtcdCluster`,
+  );
   return { ...waitPlan("AwaitingTakeOver", message, 10_000), isScheduled: true };
 }

@@ -8,6 +8,8 @@ import {
   editRemedy,
   explain,
   explainStop,
+  factsOf,
+  firstLine,
   type HibernationStatus,
   isHandedOver,
   isHibernated,
@@ -119,8 +121,8 @@ function awaitedBackup(facts: Facts): Plan | undefined {
   if (phase !== "BackingUp") return undefined;
   const problem = backupProblem(facts);
   if (problem !== undefined) return { ...problem, problem, busy: false, requeueMs: 5_000 };
-  const { reason: why, message, progress } = facts.observed.lastBackup?.status ?? {};
-  const detail = why === undefined || why === "Running" ? "" : ` (${message})`;
+  const { reason: why, message = "", progress } = facts.observed.lastBackup?.status ?? {};
+  const detail = why === undefined || why === "Running" ? "" : ` (${firstLine(message)})`;
   const text = `waiting for backup ${backup} before the members stop${detail}`;
   return withProgress(waitPlan(reason, text, 1_000), progress);
 }
@@ -147,7 +149,10 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
   if (status?.possiblyStale === true)
     return blocked(retryAdvice, "the backup was taken without a quorum");
   if (status?.phase !== "Failed" && status?.phase !== "Unknown") return undefined;
-  return blocked(retryAdvice, `the backup did not succeed: ${status.message}`);
+  return blocked(
+    retryAdvice,
+    `the backup did not succeed. Cause: ${factsOf(status.message ?? "")}`,
+  );
 }
 
 /** Runs a hibernation that has begun. From `Stopping` on, no later stage runs. */
@@ -163,7 +168,10 @@ export function runHibernation(facts: Facts): Plan | undefined {
   if (phase === "Stopping")
     return latch(enter(facts, "Hibernated"), reason, "all members are stopped");
   const missing = missingVolumes(facts);
-  const message = `the members are stopped${missing ? "" : " and their volumes are kept"}: set spec.hibernation.enabled to false to start them`;
+  const { message } = explain(
+    `the members are stopped${missing ? "" : " and their volumes are kept"}`,
+    advise`To start them, set spec.hibernation.enabled to false`,
+  );
   const problem = missing ?? surplusProblem(facts);
   const idle: Plan = { reason: "Hibernated", message, busy: false, requeueMs: 60_000 };
   return surplusServices(facts) ?? { ...idle, ...(problem ? { problem } : {}) };

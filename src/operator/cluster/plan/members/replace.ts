@@ -13,6 +13,7 @@ import {
   editRemedy,
   explain,
   type MessageLine,
+  manualRemedy,
   type Problem,
   repairRemedy,
 } from "../../../types/index.ts";
@@ -168,7 +169,10 @@ function outlook(facts: Facts, since: string): string {
 function unschedulableVoter(facts: Facts): Problem | undefined {
   const member = facts.voters.find((it) => it.pod?.unschedulable);
   if (member?.volume === undefined || surplus(facts).includes(member)) return undefined;
-  const replace = `delete its volume (kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}) to have the member replaced`;
+  const replace = manualRemedy(
+    `have the member replaced: run kubectl -n ${facts.cluster.metadata.namespace} delete pvc ${member.volume.name}`,
+    "this member's copy of the data",
+  );
   const pending = (...choices: MessageLine[]): Problem => ({
     reason: "MemberPending",
     ...explain(

@@ -16,6 +16,7 @@ import {
   type EtcdBackupSchedule,
   explain,
   explainStop,
+  factsOf,
   firstLine,
   hasOwnData,
   hasReason,
@@ -23,6 +24,7 @@ import {
   isHandedOver,
   type KnownSuccessor,
   lacksEncryption,
+  manualRemedy,
   optionsOf,
   type PairStatus,
   type Problem,
@@ -76,10 +78,14 @@ export function superseded(facts: Facts): Problem<"SuccessorFound"> | undefined 
   if (successor === undefined || (competing && competing.side !== successor.cluster))
     return undefined;
   const follow = facts.intent.advice.toFollow;
+  const dropSuccessor = manualRemedy(
+    `delete ${successor.cluster}`,
+    `what clients have written to ${successor.cluster}`,
+  );
   if (hasReopenedSince(facts.cluster, successor)) {
     const advice = explain(
       `this cluster was reopened, and its successor ${successor.cluster} lacks its writes after revision ${successor.revision}`,
-      advise`To go on here, keep the clients here, and delete the successor ${successor.cluster}. If clients have written there too, back it up first`,
+      advise`To go on here, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
       advise`Only if they all use that one, ${follow}`,
     );
     return { reason: "SuccessorFound", ...advice };
@@ -93,8 +99,10 @@ export function superseded(facts: Facts): Problem<"SuccessorFound"> | undefined 
     : [
         // In a pair, TurnLost has the choices for keeping this side.
         facts.intent.kind !== "Pair" &&
-          advise`If that was a drill, keep the clients here, and delete ${successor.cluster}. If clients have written there, back it up first`,
-        advise`If it is to serve, move the clients, then ${follow}${facts.intent.kind === "Pair" ? "" : ", or delete this cluster"}`,
+          advise`If that was a drill, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
+        advise`If it is to serve, move the clients, then ${follow}`,
+        facts.intent.kind !== "Pair" &&
+          advise`If it is to serve without a standby, move the clients, ${manualRemedy("delete this cluster", "the writes that only this cluster has")}`,
       ];
   const advice = explain(`${successor.cluster} ${how}`, ...choices);
   return { reason: "SuccessorFound", ...advice };
@@ -241,12 +249,12 @@ function backUp(facts: Facts, demotion: Demotion): Plan {
     );
   if (hasFailed)
     return blocked(
-      `backup ${name} has failed: ${message?.replace(/\.$/, "")}`,
+      `backup ${name} has failed. Cause: ${factsOf(message ?? "").replace(/\.$/, "")}`,
       `fix the cause, then delete EtcdBackup ${name} to try again`,
     );
   if (hasReason(backup?.status, "BackupStuck", "JobRefused"))
     return blocked(
-      `backup ${name} does not run: ${message?.replace(/\.$/, "")}`,
+      `backup ${name} does not run. Cause: ${factsOf(message ?? "").replace(/\.$/, "")}`,
       "fix the cause. The backup then starts by itself",
     );
   if (backup !== undefined)

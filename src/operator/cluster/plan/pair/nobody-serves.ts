@@ -57,7 +57,7 @@ function onSuccessor(facts: Facts): Advice | undefined {
   return explain(
     `the source has closed for handover ${id}, but this cluster does not serve yet`,
     advise`To finish the takeover, ${repairRemedy("RunPod", `get ${transition.seed} to serve`)}`,
-    advise`To go back, ${facts.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source`,
+    advise`To go back, which loses no write, ${facts.intent.kind === "Pair" ? "" : "delete this cluster and "}reopen its source`,
   );
 }
 

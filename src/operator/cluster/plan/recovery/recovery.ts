@@ -14,11 +14,11 @@ import {
   explain,
   type Incident,
   type MessageLine,
+  manualRemedy,
   type Problem,
   possibleSurvivors,
   recoveryRefusal,
   type Transition,
-  withLastLine,
 } from "../../../types/index.ts";
 import { buildInspectJob, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
@@ -97,7 +97,8 @@ function alternative(facts: Facts, transition: Transition): MessageLine {
     .map((it) => it.name);
   if (transition.phase === "PreFlight" || transition.phase === "Switching") return undefined;
   if (left.length === 0) {
-    return advise`No other disk is left. If the survivor's disk or node fails permanently, delete its volume claim. The recovery then fails, and a backup can be restored in place`;
+    const giveUp = manualRemedy("delete its volume claim", "all writes that no backup has");
+    return advise`No other disk is left. If the survivor's disk or node fails permanently, ${giveUp}. The recovery then fails, and a backup can be restored in place`;
   }
   return advise`If the survivor's disk or node fails, name another member in spec.quorumRecovery.survivor: ${left.join(", ")}`;
 }
@@ -115,7 +116,7 @@ function quorumAdvice(facts: Facts): Advice {
     ? incidentAdvice(facts, describeIncident(facts, facts.status.incident))
     : explain(plain, `Not healthy: ${silent.join(", ") || "none"}`, unpause);
   if (consent.kind !== "refused") return shown;
-  return { ...shown, message: withLastLine(shown.message, consent.message) };
+  return { ...shown, message: explain(shown.message, consent.message).message };
 }
 
 const nameWithFault = (member: ObservedMember): string =>
@@ -134,9 +135,9 @@ function consentOf(facts: Facts): Consent {
   const refused = (message: string): Consent => ({ kind: "refused", message });
   const used = recoveredIncidents.includes(asked.incident);
   if (asked.incident !== incident.id || used) {
-    const why = used ? "was used already and works once" : "is not the present one";
+    const why = used ? "was used already" : "is not the present one";
     return refused(
-      `spec.quorumRecovery quotes incident ${asked.incident}, which ${why}; the present one is ${incident.id}, and nothing is done`,
+      `spec.quorumRecovery quotes incident ${asked.incident}, which ${why}. Incident ${incident.id} needs its own consent`,
     );
   }
   const { survivor } = asked;

@@ -8,6 +8,7 @@
 
 import {
   cancelledMessage,
+  explain,
   explainStop,
   failureOf,
   filledSeed,
@@ -15,7 +16,6 @@ import {
   isTransient,
   restoreObstacle,
   type Transition,
-  withLastLine,
 } from "../../../types/index.ts";
 import {
   podName,
@@ -163,7 +163,10 @@ function reasonToGiveUp(
   const failure = failureOf(job);
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
   if (failure !== undefined && hasReason(failure, "NotEnoughSpace"))
-    return `raise spec.storage.size to ${largerSize(facts)} or more: ${failureAdvice(failure)}`;
+    return explainStop(
+      failureAdvice(failure),
+      `raise spec.storage.size to ${largerSize(facts)} or more`,
+    );
   if (failure !== undefined && (failed || !isTransient(failure))) return failureAdvice(failure);
   if (job?.state === "failed") return `Job ${seedJobName(transition.seed)} failed without a report`;
   const { statefulSet, volume, pod } = seed ?? {};
@@ -222,7 +225,7 @@ function validate(facts: Facts, transition: Transition, next: ObservedIncarnatio
     seedProblem(transition, next) ??
     (next.live?.clusterId === facts.status.clusterID ? "it has the old cluster's id" : undefined);
   if (next.live === undefined || problem !== undefined) {
-    const message = `${transition.seed}: ${problem}`;
+    const message = `${transition.seed} has not passed its validation: ${problem}`;
     if (transition.kind === "Restore") return fail(facts, transition, message);
     return {
       ...waitPlan(reasonOf(transition), message),
@@ -240,8 +243,8 @@ function validate(facts: Facts, transition: Transition, next: ObservedIncarnatio
 
 /** Fails a restore. The serving members are unchanged, and removeLeftovers() cleans up. */
 function fail(facts: Facts, transition: Transition, why: string): Plan {
-  const safe = "The cluster was not changed. Fix the cause, then create a new EtcdRestore.";
-  return latchPhase(facts, transition, "Failed", withLastLine(why, safe));
+  const safe = "The cluster was not changed. Once the cause is fixed, create a new EtcdRestore";
+  return latchPhase(facts, transition, "Failed", explain(why, safe).message);
 }
 
 /**

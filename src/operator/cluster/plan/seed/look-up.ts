@@ -8,6 +8,9 @@
 
 import { neededRelease, sizesOf } from "../../../../backup/index.ts";
 import {
+  advise,
+  explain,
+  explainStop,
   type FoundBackup,
   hasReason,
   inResourceTerms,
@@ -16,6 +19,7 @@ import {
   type JobFailure,
   type LookUpReport,
   lookUpReport,
+  manualRemedy,
   type ResolvedSource,
 } from "../../../types/index.ts";
 import {
@@ -143,10 +147,22 @@ function unusableText(
   job: Job,
 ): string | undefined {
   if (point === undefined && Date.parse(archivedUntil) > Date.parse(startTime)) {
-    return `TargetUnavailable: the schedule's archive reaches ${archivedUntil}, but the look-up found only a backup of ${startTime}. Either image ${imageOf(job)} is older than Quoin 0.3 and cannot read an archive, or the log is gone. To accept that loss, name the backup with backupRef or location.key`;
+    const older = manualRemedy(
+      "name the backup with backupRef or location.key",
+      `the writes after ${startTime}`,
+    );
+    return explain(
+      `TargetUnavailable: the schedule's archive reaches ${archivedUntil}, but the look-up found only a backup of ${startTime}`,
+      `Either image ${imageOf(job)} is older than Quoin 0.3 and cannot read an archive, or the log is gone`,
+      advise`If the image is too old, upgrade it`,
+      advise`Or ${older}`,
+    ).message;
   }
   if (point === undefined || encryption === undefined || keys?.identitySecretRef) return undefined;
-  return `KeyMissing: ${key} and its log are encrypted for ${encryption.recipients.join(", ")}. Name a Secret with a recipient's private key in encryption.identitySecretRef`;
+  return explainStop(
+    `KeyMissing: ${key} and its log are encrypted. The recipients are ${encryption.recipients.join(", ")}`,
+    "name a Secret with a recipient's private key in encryption.identitySecretRef",
+  );
 }
 
 const imageOf = ({ spec }: Job): string | undefined =>
@@ -171,13 +187,20 @@ function sourceOf(
 
 const withoutFullStop = (text: string): string => text.replace(/\.$/, "");
 
+/** A refusal to choose lists its candidates in one sentence. Each gets a line. */
+const beforeCandidate = /[:;] (?=--(?:history|key)=\S+ has cluster )/g;
+
 function failureText(report: JobFailure, job: Job): string {
   const { reason = "Failed", message } = report;
   const needed = neededRelease(report, "search");
   if (needed !== undefined) {
-    return `InvalidConfig: image ${imageOf(job)} is too old to search a storage or its archive. Use ${needed}, or name a backup in source.location.key`;
+    return explainStop(
+      `InvalidConfig: image ${imageOf(job)} is too old to search a storage or its archive`,
+      `use ${needed}`,
+      "name a backup in source.location.key",
+    );
   }
   // Each caller adds its own sentence that nothing was restored.
-  const text = message.replace(" Nothing was restored.", "");
+  const text = message.replace(" Nothing was restored.", "").replace(beforeCandidate, ".\n");
   return `${reason}: ${inResourceTerms(withoutFullStop(text))}`;
 }

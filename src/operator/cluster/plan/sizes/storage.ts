@@ -7,6 +7,7 @@
  */
 
 import {
+  type Advice,
   advise,
   type Condition,
   explain,
@@ -139,11 +140,16 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
 }
 
 /** PVCs that are not bound yet refuse every change, so only bound ones count. */
-export function growthRefusal(facts: Facts): string | undefined {
+export function growthRefusal(facts: Facts): Advice | undefined {
   const refusals = facts.observed.growthRefusals;
   const volume = volumesOf(facts).find((it) => it.capacity !== undefined && refusals?.has(it.name));
   if (volume === undefined) return undefined;
-  return `volume ${volume.name} cannot grow to ${storageSize(facts.cluster)} (${refusals?.get(volume.name)}): allow the expansion, or set ${sizeField(facts.cluster)} back to ${volumeSize(facts)}`;
+  return explain(
+    `volume ${volume.name} cannot grow to ${storageSize(facts.cluster)}`,
+    `Cause: ${refusals?.get(volume.name)}`,
+    advise`To go on, allow the expansion`,
+    advise`Or set ${sizeField(facts.cluster)} back to ${volumeSize(facts)}`,
+  );
 }
 
 /** Names the members that exited because their volume is full, and says what to do. */
@@ -163,7 +169,9 @@ function roomAdvice(facts: Facts): MessageLine {
     return advise`To make room, raise spec.storage.size`;
   if (facts.cluster.spec.paused === true)
     return advise`To let the volumes grow, remove spec.paused`;
-  return growthRefusal(facts) ?? `The volumes are growing to ${size} (see kubectl describe pvc)`;
+  return growthRefusal(facts) === undefined
+    ? `The volumes are growing to ${size} (see kubectl describe pvc)`
+    : `The volumes cannot grow to ${size}. Problem StepFailed says why`;
 }
 
 /** The free share of a member's volume. Uses the last known values if it does not answer. */
@@ -185,7 +193,11 @@ export function quotaWarning(facts: Facts): Problem<"QuotaExceedsVolume"> | unde
   if (size === undefined || !(quota > fittingQuotaBytes(size))) return undefined;
   // The spec's size was lowered. The default quota falls when the last larger volume is replaced.
   if (oversized(facts).length > 0 && quota === facts.status.defaultQuotaBytes) return undefined;
-  const message = `volumes of ${size} can fill up before the quota of ${quota} bytes raises its alarm: raise spec.storage.size to five times the quota, or, if the data is smaller, set spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}`;
+  const message = explainStop(
+    `volumes of ${size} can fill up before the quota of ${quota} bytes raises its alarm`,
+    "raise spec.storage.size to five times the quota",
+    `set spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}, if the data is smaller`,
+  );
   return { reason: "QuotaExceedsVolume", message };
 }
 

@@ -12,6 +12,7 @@ import {
   advise,
   explain,
   issuerRefusal,
+  manualRemedy,
   type Problem,
   sharesMembersWithEtcd,
   type TlsSource,
@@ -368,7 +369,12 @@ function brokenAuthority(facts: Facts): string | undefined {
     const secret = authoritySecretName(name, portName);
     const live = secretOf(facts, secret);
     if (live !== undefined && live.certificate === undefined) {
-      return `Secret ${secret} needs a matching tls.crt and tls.key; to get a new authority, delete the Secret`;
+      const remove = manualRemedy(`delete Secret ${secret}`, "the authority that clients trust");
+      return explain(
+        `Secret ${secret} needs a matching tls.crt and tls.key`,
+        advise`To keep the authority, put both back`,
+        advise`To get a new authority, ${remove}`,
+      ).message;
     }
   }
   return undefined;

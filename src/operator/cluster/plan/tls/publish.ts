@@ -4,7 +4,7 @@
  */
 
 import { joinBundles } from "../../../../pki/index.ts";
-import { advise, explain, explainStop, type Problem } from "../../../types/index.ts";
+import { advise, explain, explainStop, manualRemedy, type Problem } from "../../../types/index.ts";
 import {
   clientEndpoints,
   clientSecretName,
@@ -127,7 +127,7 @@ export function publishedProblem(facts: Facts): Problem | undefined {
   const { message } = explain(
     `an operator before 0.1 copied the operator's identity ${own} into Secret ${secret}, which applications mount`,
     advise`To give them their own, name the certificate of applications in spec.tls.client.applicationSecretRef`,
-    advise`To give them only ca.crt and endpoints, delete Secret ${secret}`,
+    advise`To give them only ca.crt and endpoints, ${manualRemedy(`delete Secret ${secret}`, "the certificate that they use now")}`,
   );
   return { reason: "SharedIdentity", message };
 }

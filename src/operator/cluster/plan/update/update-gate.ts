@@ -7,7 +7,7 @@
  * approves that digest.
  */
 
-import { explainStop, type Problem } from "../../../types/index.ts";
+import { advise, explain, explainStop, type Problem } from "../../../types/index.ts";
 import { type Facts, waitPlan } from "../facts/facts.ts";
 import { allowsRestarts, hasKnownZone, windowText } from "../facts/maintenance-windows.ts";
 import type { Plan } from "../types.ts";
@@ -43,7 +43,11 @@ export const isInMaintenanceWindow = (facts: Facts): boolean =>
 export function awaitApprovalOrWindow(facts: Facts): Plan | undefined {
   if (awaitingApproval(facts) !== undefined) {
     const { name, namespace } = facts.cluster.metadata;
-    const message = `the change has reached ${updated(facts).join(", ")}. To continue, set spec.updateStrategy.approved to "${facts.templateDigest}", or run kubectl quoin -n ${namespace} approve ${name}`;
+    const { message } = explain(
+      `the change has reached ${updated(facts).join(", ")}, and waits for your approval`,
+      advise`To continue, set spec.updateStrategy.approved to "${facts.templateDigest}"`,
+      advise`Or run kubectl quoin -n ${namespace} approve ${name}`,
+    );
     return { reason: "AwaitingApproval", message, busy: false, requeueMs: 15_000 };
   }
   const { maintenanceWindows: windows = [] } = facts.cluster.spec;
