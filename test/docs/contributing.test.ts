@@ -17,7 +17,13 @@ const pathsIn = (text: string): string[] =>
   captures(text, /`((?:src|test|tools|e2e|crds|manifests)\/[\w./-]*)`/g);
 const firstColumn = /^\| `(\w+)` \|/gm;
 
-const recipes = ["Add a field to a resource", "Add an RPC", "Add a server flag", "Add a metric"];
+const recipes = [
+  "Add a field to a resource",
+  "Add an RPC",
+  "Add a server flag",
+  "Add a metric",
+  "Add a reason with its remedy",
+];
 
 for (const heading of recipes) {
   test(`each file that "${heading}" lists contains its example`, () => {
