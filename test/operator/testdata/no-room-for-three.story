@@ -28,7 +28,7 @@ run
   apply StatefulSet a-m64
   = Available=True(QuorumHealthy) Progressing=True(ScalingUp) Degraded=True(MemberStuck) Reconciling
   = members a-m2* a-m46~! a-m64!
-  = a-m64 does not start
+  = the pod of a-m64 does not start
   = Cause: Unschedulable.
 
 # The change is taken back: nothing is left of either.
@@ -64,7 +64,7 @@ run
   apply StatefulSet a-m137
   = Available=True(QuorumHealthy) Progressing=True(ScalingUp) Degraded=True(MemberStuck) Reconciling
   = members a-m119~! a-m137! a-m2*
-  = a-m137 does not start
+  = the pod of a-m137 does not start
   = Cause: Unschedulable.
 room 3
 run

@@ -274,7 +274,7 @@ export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
         ...wait,
         problem: {
           reason: "MemberStuck",
-          ...explain(`${name} does not start`, `Cause: ${pod.stuck}`),
+          ...explain(`the pod of ${name} does not start`, `Cause: ${pod.stuck}`),
         },
       };
 

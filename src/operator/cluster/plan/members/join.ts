@@ -73,7 +73,8 @@ export function advanceLearner(facts: Facts): Plan | undefined {
       "UnknownLearner",
       explainStop(
         `this operator did not add learner ${unmanaged.id}, and there can be only one learner`,
-        `remove member ${unmanaged.id} (${unmanaged.peerUrl}) or promote it`,
+        `remove member ${unmanaged.id} (${unmanaged.peerUrl})`,
+        "promote it",
       ),
     );
   }

@@ -65,9 +65,13 @@ function refusal(facts: Facts, { member }: Loss): ReplacementDelay | undefined {
     (facts.observed.keptLostVolumes ?? 0) >= keptVolumesMax &&
     facts.status.removing !== member.name
   ) {
+    const dropKept = manualRemedy(
+      `delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${facts.cluster.metadata.name},quoin.dev/lost)`,
+      "the old data on them",
+    );
     const lines = [
       `It is not replaced: ${facts.observed.keptLostVolumes} volumes of lost members are kept already`,
-      advise`Look for what destroys them, then delete those you do not need (kubectl get pvc -l quoin.dev/detached-from=${facts.cluster.metadata.name},quoin.dev/lost)`,
+      advise`Look for what destroys them, then ${dropKept}`,
     ];
     return { reason: "TooManyLostVolumes", lines };
   }
