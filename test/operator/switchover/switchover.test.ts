@@ -362,7 +362,7 @@ test("a demotion says why the backup of its writes does not start", () => {
   const a = returned(40);
   a.backupResult = { phase: "Running", reason: "BackupStuck", message: "exceeded quota" };
   run(a);
-  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*a-abandoned-.*exceeded quota/);
+  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*a-abandoned-.*exceeded quota/s);
   assert.deepEqual([a.serves, a.sets.size], [false, 3]);
 });
 
