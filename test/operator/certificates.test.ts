@@ -236,3 +236,23 @@ test("a given server certificate that lacks the members' names is reported while
   assert.match(problemsWith("*.b-peer.ns.svc"), /CertificateUnusable.*web.*\*\.a-peer\.ns\.svc/);
   assert.doesNotMatch(problemsWith("*.a-peer.ns.svc"), /CertificateUnusable/);
 });
+
+test("a ready seed that the operator cannot reach restarts with a corrected certificate", (t) => {
+  const tlsWith = (name: string) =>
+    ({
+      client: { mode: "Secret", secretRef: { name }, clientSecretRef: { name: "admin" } },
+      peer: { mode: "Disabled" },
+    }) as const;
+  const world = new World("a", { ...bare, tls: tlsWith("web") });
+  for (const name of ["web", "admin", "right"])
+    world.putSecret(world.issuer.issue(name, ["localhost"], world.nowMs));
+  const observe = world.observe.bind(world);
+  t.mock.method(world, "observe", () => {
+    const { live: _, members, ...rest } = observe();
+    return { ...rest, members: members.map(({ probe: _probe, peer: _peer, ...it }) => it) };
+  });
+  const restarts = () => run(world).filter((it) => it.includes("delete Pod")).length;
+  assert.equal(restarts(), 0);
+  world.edit({ tls: tlsWith("right") });
+  assert.equal(restarts(), 1);
+});

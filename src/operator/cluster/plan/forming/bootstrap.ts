@@ -381,9 +381,13 @@ function startSeed(
   // restart at once.
   const mayHaveLargerQuota =
     facts.life.kind === "Seeding" && facts.status.grownSizeBytes !== undefined;
+  // The operator cannot reach a ready seed that has a wrong certificate. A corrected spec must
+  // restart it.
+  const isUnreachable = member.pod?.ready === true && member.probe === undefined;
   if (
     member.statefulSet.digest !== facts.templateDigest ||
     isBroken(facts, member) ||
+    isUnreachable ||
     mayHaveLargerQuota
   ) {
     const roll = rollPod(facts, member);
