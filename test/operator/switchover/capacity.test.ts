@@ -205,7 +205,7 @@ test("a successor reports that it does not serve, and its reopened source is the
   b.frozen = false;
   settle(a, b);
   assert.deepEqual(problems(b), []);
-  assert.match(a.says("Superseded"), /keep the clients here, and delete the successor ns\/b/);
+  assert.match(a.says("Superseded"), /keep the clients here, accept .* delete ns\/b/);
   // A side of a pair that is not the primary begins the next handover at once.
   a.edit({ handover: { ...handover, id: "y", reopen: false } });
   settle(a);

@@ -7,7 +7,7 @@
  * (`roomJob`) tests that beforehand, with a pod like the member's.
  */
 
-import { explainStop, type Job, type Problem } from "../../../types/index.ts";
+import { explain, explainStop, type Job, linesOf, type Problem } from "../../../types/index.ts";
 import {
   buildRoomJob,
   differsFromMember,
@@ -125,10 +125,10 @@ function podObstacle(facts: Facts): string | undefined {
 export function standbyCapacityProblem(facts: Facts): Problem | undefined {
   if (!isWaiting(facts)) return undefined;
   const { usedBytes = 0 } = facts.observed.standby ?? {};
-  const causes = [
+  const [first, ...others] = [
     standbySizeRefusal(facts.cluster, usedBytes, volumeSize(facts)),
     podObstacle(facts),
-  ];
-  const message = causes.filter((it) => it !== undefined).join("\n");
-  return message === "" ? undefined : { reason: "StandbyLacksRoom", message };
+  ].filter((it) => it !== undefined);
+  if (first === undefined) return undefined;
+  return { reason: "StandbyLacksRoom", ...explain(first, ...others.flatMap(linesOf)) };
 }
