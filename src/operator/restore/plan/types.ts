@@ -73,8 +73,11 @@ function clusterProblem(cluster: EtcdCluster, transition?: Transition): MessageL
   if (lost !== undefined) return linesOf(`The cluster reports TurnLost: ${lost.message}`);
   const problem = conditionOf(cluster, "Degraded");
   if (problem?.status !== "True") return [];
+  // This is the failure of the restore's own Job, so its choices are the restore's.
+  if (problem.reason === "RestoreFailed")
+    return linesOf(`The cluster reports RestoreFailed: ${problem.message}`);
   const showStatus = commandRemedy(sideOf(cluster), ["status"]);
-  // Any other problem is that of the restore's own Job or seed, or holds it up.
+  // Any other problem holds the restore up.
   if (problem.reason !== "QuorumLost") {
     return [
       `The cluster reports ${problem.reason}: ${factsOf(problem.message)}`,
