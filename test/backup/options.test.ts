@@ -217,3 +217,13 @@ test("a bad prefix is refused by its flag", () => {
     }
   }
 });
+
+test("claim: a bad time of choice is refused, because the stored claim would count as damaged", () => {
+  const claim = ["claim", "/backups", "--cluster=ns/a", "--other-side=ns/b", "--id=x", "--token=t"];
+  const parsed = (value: string) => parseOptions(claim, { BACKUP_CLAIM_CHOSEN_AT: value });
+  const chosenAt = "2026-12-26T14:05:00Z";
+  assert.partialDeepStrictEqual(parsed(chosenAt), { chosenAt });
+  assert.deepEqual(parsed(""), parseOptions(claim, {}));
+  for (const value of ["yesterday", `${chosenAt}\n`, "2026-12-26T14:05:00"])
+    assert.throws(() => parsed(value), { code: "InvalidConfig", message: /CHOSEN_AT to a time/ });
+});

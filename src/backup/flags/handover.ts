@@ -5,6 +5,7 @@
 
 import { quoted } from "../../lib/text/quoted.ts";
 import { handoverIdPattern, pairVariables } from "../archive-types.ts";
+import { time } from "../catalog/shapes.ts";
 import type {
   EpochClaimOptions,
   HandOverOptions,
@@ -80,6 +81,16 @@ export function claimOptions(flags: FlagValues, env: Variables): EpochClaimOptio
     ...optional("after", flags.count("after")),
     isAdopted: flags.has("adopted"),
     ...optional("forcedAt", flags.time("forced-at")),
-    ...optional("chosenAt", env[pairVariables.chosenAt]),
+    ...optional("chosenAt", chosenAtOf(env)),
   };
+}
+
+/** The value is stored in the claim, and both sides take a claim with a bad field for damaged. */
+function chosenAtOf(env: Variables): string | undefined {
+  const text = env[pairVariables.chosenAt];
+  if (!text) return undefined;
+  if (time(text)) return text;
+  throw invalid(
+    `set ${pairVariables.chosenAt} to a time such as 2026-12-26T14:05:00Z; it is ${quoted(text)}`,
+  );
 }
