@@ -8,6 +8,7 @@ import {
   conditionOf,
   type EtcdCluster,
   epochOf,
+  hasReason,
   isClosed,
   isPrimary,
   lastReopening,
@@ -52,7 +53,10 @@ export function handoverWork(cluster: EtcdCluster): string[] {
       demotesItself ? `become a standby of ${other}, once that has stored a base` : follow(standby),
     ];
   }
-  return isSuperseded(cluster) ? [follow(other ?? "its successor")] : [];
+  if (!isSuperseded(cluster)) return [];
+  if (cluster.status?.problems?.some((it) => hasReason(it, "TurnLost")))
+    return ["wait for your choice, as problem TurnLost says"];
+  return [follow(other ?? "its successor")];
 }
 
 export function describePair(cluster: EtcdCluster): string {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
 import { withClusterProblem } from "../../../src/operator/restore/plan/types.ts";
 import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
-import { describePair } from "../../../src/plugin/status/handover.ts";
+import { describePair, handoverWork } from "../../../src/plugin/status/handover.ts";
 import { harm } from "../losses.ts";
 import { type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
@@ -395,6 +395,32 @@ test("after an old manifest in an outage, both sides advise keeping the promoted
     await pair.wait(60);
     assert.deepEqual([serving(pair), pair.site(b).cluster.status?.problems], [[b], undefined]);
   }
+});
+
+/** Both serve, `b` has the later epoch, and an old manifest has made it begin a handover to `a`. */
+async function splitByOldManifest(): Promise<Pair> {
+  const pair = await started();
+  await forcedInOutage(pair, a);
+  assert.equal(await endOutage(pair), b);
+  return pair;
+}
+
+test("beside TurnLost, neither SuccessorFound nor the plugin repeats the choice that loses writes", async () => {
+  const site = (await splitByOldManifest()).site(a);
+  assert.match(site.says("Superseded"), /^True SuccessorFound.*as problem TurnLost says/s);
+  assert.doesNotMatch(site.says("Superseded"), /consent/);
+  assert.deepEqual(handoverWork(site.cluster), ["wait for your choice, as problem TurnLost says"]);
+});
+
+test("while both sides serve, nobody is told to fix the handover of an old manifest", async () => {
+  const pair = await splitByOldManifest();
+  const site = pair.site(b);
+  site.slow.add("job");
+  site.logged = { state: "Preparing", problem: "No standby is ready." };
+  await pair.settle();
+  assert.equal(site.cluster.status?.handover?.message, "No standby is ready.");
+  assert.match(site.says("Progressing"), /HandingOver/);
+  assert.doesNotMatch(site.says("Progressing"), /Fix what holds up/);
 });
 
 test("a restore that a promotion has overtaken shows the choices in its EtcdRestore", async () => {

@@ -45,7 +45,7 @@ import { isBeforeSwitch, latchPhase } from "../facts/phases.ts";
 import { latchSource } from "../seed/source.ts";
 import type { LatchSet, Plan } from "../types.ts";
 import { epochSchedule } from "./claims.ts";
-import { competingEpoch } from "./lost.ts";
+import { competingEpoch, lostEpochProblem } from "./lost.ts";
 import { mayBeginAgain, stopEverything, withoutMembers } from "./start-over.ts";
 
 const reason = "BecomingStandby";
@@ -77,35 +77,42 @@ export function superseded(facts: Facts): Problem<"SuccessorFound"> | undefined 
   const competing = competingEpoch(facts);
   if (successor === undefined || (competing && competing.side !== successor.cluster))
     return undefined;
-  const follow = facts.intent.advice.toFollow;
-  const dropSuccessor = manualRemedy(
-    `delete ${successor.cluster}`,
-    `what clients have written to ${successor.cluster}`,
-  );
-  if (hasReopenedSince(facts.cluster, successor)) {
-    const advice = explain(
-      `this cluster was reopened, and its successor ${successor.cluster} lacks its writes after revision ${successor.revision}`,
-      advise`To go on here, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
-      advise`Only if they all use that one, ${follow}`,
-    );
-    return { reason: "SuccessorFound", ...advice };
-  }
+  const isReopened = hasReopenedSince(facts.cluster, successor);
   const how =
     successor.revision > 0
       ? `was promoted from this cluster, and has its writes up to revision ${successor.revision}`
       : "has taken this cluster's place, and is not known to have any of its writes";
-  const choices = facts.status.demotion
-    ? [advise`To use it, move the clients`]
-    : [
-        // In a pair, TurnLost has the choices for keeping this side.
-        facts.intent.kind !== "Pair" &&
-          advise`If that was a drill, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
-        advise`If it is to serve, move the clients, then ${follow}`,
-        facts.intent.kind !== "Pair" &&
-          advise`If it is to serve without a standby, move the clients, ${manualRemedy("delete this cluster", "the writes that only this cluster has")}`,
-      ];
-  const advice = explain(`${successor.cluster} ${how}`, ...choices);
-  return { reason: "SuccessorFound", ...advice };
+  const what = isReopened
+    ? `this cluster was reopened, and its successor ${successor.cluster} lacks its writes after revision ${successor.revision}`
+    : `${successor.cluster} ${how}`;
+  return {
+    reason: "SuccessorFound",
+    ...explain(what, ...successorChoices(facts, successor.cluster, isReopened)),
+  };
+}
+
+function successorChoices(facts: Facts, successor: string, isReopened: boolean): Advice[] {
+  // TurnLost has all choices, in the same order as the other side's status.
+  if (lostEpochProblem(facts) !== undefined)
+    return [advise`Choose the side that goes on, as problem TurnLost says`];
+  const follow = facts.intent.advice.toFollow;
+  const dropSuccessor = manualRemedy(
+    `delete ${successor}`,
+    `what clients have written to ${successor}`,
+  );
+  if (isReopened)
+    return [
+      advise`To go on here, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
+      advise`Only if they all use that one, ${follow}`,
+    ];
+  if (facts.status.demotion) return [advise`To use it, move the clients`];
+  const toFollow = advise`If it is to serve, move the clients, then ${follow}`;
+  if (facts.intent.kind === "Pair") return [toFollow];
+  return [
+    advise`If that was a drill, keep the clients here, ${dropSuccessor}. To keep those writes, back it up first`,
+    toFollow,
+    advise`If it is to serve without a standby, move the clients, ${manualRemedy("delete this cluster", "the writes that only this cluster has")}`,
+  ];
 }
 
 /** Why standby.replaces is not carried out. The cluster is managed as usual meanwhile. */

@@ -35,7 +35,7 @@ import {
   runningHandover,
 } from "./close.ts";
 import { demotionRefusal } from "./demotion.ts";
-import { competingEpoch } from "./lost.ts";
+import { bothServeProblem, competingEpoch } from "./lost.ts";
 
 /** For status.handover. */
 export function handoverStatus(facts: Facts): ClusterHandover | undefined {
@@ -178,7 +178,9 @@ export function handoverWait(facts: Facts): Plan | undefined {
       presentJob(facts) || mayClose(facts)
         ? `${handover.standby} ${facts.intent.kind === "Pair" ? "names itself as the primary and " : ""}can take over`
         : "the members are settled and awake";
-    const advice = explain(`handover ${handover.id} closes the cluster once ${what}`, detail);
+    // A side that serves is no standby, so no repair lets the Job go on. BothServe has the choices.
+    const repair = bothServeProblem(facts) === undefined && detail;
+    const advice = explain(`handover ${handover.id} closes the cluster once ${what}`, repair);
     return { ...waitPlan("HandingOver", ""), ...advice, isScheduled: true };
   }
   const closed = `the cluster is closed at revision ${handover.revision}`;
