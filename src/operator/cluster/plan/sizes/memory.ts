@@ -178,9 +178,10 @@ export function yieldToVoter(facts: Facts): Plan | undefined {
 /**
  * Requests rise only while every member has its pod. For example, a and b share a node, and b
  * restarts. The node then has enough free memory to grant a larger request to a. But b's new pod
- * needs that memory, and would stay Pending.
+ * needs that memory, and would stay Pending. The same holds for the replacement of a lost b.
  */
 const haveAllTheirPods = (facts: Facts): boolean =>
+  (facts.status.replacing === undefined || started(facts).length >= facts.cluster.spec.replicas) &&
   !facts.members.some(lacksCapacity) &&
   started(facts).every(({ pod }) => pod?.running && !pod.deleting);
 
