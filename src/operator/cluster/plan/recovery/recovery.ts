@@ -20,7 +20,7 @@ import {
   recoveryRefusal,
   type Transition,
 } from "../../../types/index.ts";
-import { buildInspectJob, labelDetached, podName } from "../../objects/index.ts";
+import { buildInspectJob, inspectJobName, labelDetached, podName } from "../../objects/index.ts";
 import type { InspectedDisk, ObservedInspection, ObservedMember } from "../../observe/types.ts";
 import {
   deleteStep,
@@ -314,7 +314,7 @@ function unconsentedLoss(facts: Facts, best: MemberDisk): string | undefined {
   const shown = members.find((it) => it.name === survivor);
   if (shown === undefined || compareLogs(shown, best) >= 0) return undefined;
   if (afterInspection(facts, shown).state !== "Unreachable") return undefined;
-  return `${shown.name} was to be kept (its ${logPositionText(shown)}), but its volume could not be attached and read in time, and ${best.name} holds less (its ${logPositionText(best)}): nothing was changed. Bring that volume back, or give consent to the next incident with spec.quorumRecovery.survivor: ${best.name}`;
+  return `${shown.name} was to be kept (its ${logPositionText(shown)}), but its volume was not read in time, and ${best.name} holds less (its ${logPositionText(best)}): nothing was changed. The Events of Job ${inspectJobName(shown.name)} say why. Fix that, or give consent to the next incident with spec.quorumRecovery.survivor: ${best.name}`;
 }
 
 function comparison(chosen: MemberDisk, disks: readonly MemberDisk[]): string {
@@ -372,7 +372,8 @@ function afterInspection(facts: Facts, before: IncidentMember): IncidentMember {
   }
   const disk = diskOf(member.inspect);
   if (disk === undefined) {
-    const message = "its volume could not be attached and read in time; it may be alive";
+    // Kubernetes deletes the pod at the Job's deadline, so only the Events still have the cause.
+    const message = `its volume was not read in time, see the Events of Job ${inspectJobName(member.name)}; it may be alive`;
     return { ...before, state: "Unreachable", message };
   }
   const { lastLogTerm, lastLogIndex, revision } = disk;
