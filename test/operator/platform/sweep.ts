@@ -63,6 +63,9 @@ function followAdvice(world: Platform): boolean {
 const largestRequestMiB = (world: Platform): number =>
   Math.max(...world.podMemories.map((it) => it.requests));
 
+const asksForRoom = ({ cluster }: Platform): boolean =>
+  cluster.status?.problems?.some((it) => it.reason === "MemoryNotGranted") ?? false;
+
 /** Begins and ends at rest. Returns the kinds of waits that have lasted. */
 function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
   const happen = (events: Events): void => {
@@ -79,10 +82,12 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   let fewest = owed;
   // Such a member gets no successor, even if the user then stops the shrinking halfway.
   let isLostInShrinking = false;
+  let wereTwoDown = false;
   happen(squeezes);
   for (let left = pick([1, 2, 3]); left > 0; left--) {
     happen(changes);
     isLostInShrinking ||= hasLoss(world) && world.cluster.spec.replicas < settled.length;
+    wereTwoDown ||= serving(world).length < votersOf(world).length - 1;
     for (let passes = pick([0, 2, 5, 11, 30]); passes > 0; passes--) operator.pass();
     fewest = Math.min(fewest, world.cluster.spec.replicas);
     if (pick([true, false, false])) operator.kill(pick([3, 30, 600]));
@@ -91,6 +96,11 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   // The members that stay after a scale-down may take the freed memory for their data. They keep it
   // if the user scales up again, and the status asks for room.
   if (largestRequestMiB(world) > requestMiB) owed = fewest;
+  // Of two members that start at once, the first may take the second's memory for a larger request.
+  // Without resizing, only a restart of the first would free it. The operator restarts no member
+  // while another is down, so the status asks for room.
+  if (wereTwoDown && world.resize === "unsupported" && asksForRoom(world))
+    owed = Math.min(owed, world.cluster.spec.replicas - 1);
   while (fewerServing(world, owed) && followAdvice(world)) operator.settle();
   assert.ifError(fewerServing(world, owed));
   const isWhole = serving(world).length === world.cluster.spec.replicas;
