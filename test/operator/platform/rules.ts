@@ -3,6 +3,7 @@
 import { quantityBytes, storageSize } from "../../../src/operator/cluster/objects/index.ts";
 import { conditionOf } from "../../../src/operator/types/index.ts";
 import { votersOf } from "../losses.ts";
+import type { VolumeState } from "../world.ts";
 import type { Platform } from "./platform.ts";
 
 export const serving = (world: Platform): string[] =>
@@ -39,9 +40,12 @@ export function readyWithoutWrites(world: Platform, silentMs: number): string | 
 export function waits(world: Platform): [kind: string, causes: string[]][] {
   const pods = [...world.pods.values()];
   const wantedBytes = quantityBytes(storageSize(world.cluster));
-  const small = votersOf(world)
-    .flatMap((it) => world.volumes.get(it) ?? [])
-    .filter((it) => !it.deleting && quantityBytes(it.capacity ?? it.size) < wantedBytes);
+  const smallOf = (members: readonly string[]): VolumeState[] =>
+    members
+      .flatMap((it) => world.volumes.get(it) ?? [])
+      .filter((it) => !it.deleting && quantityBytes(it.capacity ?? it.size) < wantedBytes);
+  // Status names one volume that does not grow, which may be that of a joining member.
+  const small = smallOf(votersOf(world)).length > 0 ? smallOf([...world.volumes.keys()]) : [];
   const ofServing = world.hasQuorum() && {
     kubelet: pods.flatMap((it) =>
       it.memory?.pending && !world.cluster.spec.resources

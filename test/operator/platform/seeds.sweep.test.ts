@@ -7,7 +7,7 @@ import { playSeed } from "./sweep.ts";
 /** Each has broken a rule before. */
 const regressions = [
   62, 63, 71, 81, 85, 87, 98, 177, 232, 328, 547, 835, 997, 649699201, 1621147832, 1795456893,
-  1908450971, 1223295408, 1141402881, 1454100650,
+  1908450971, 1223295408, 1141402881, 1454100650, 903453545,
 ];
 const seeds = [...Array.from({ length: 38 }, (_, i) => i + 1), ...regressions];
 
