@@ -55,7 +55,7 @@ export class Platform extends World {
   autoscalerZones: readonly string[] | undefined;
   /** Chooses among nodes with the same score. */
   breakTie = (nodes: readonly Node[]): Node => nodes[0] as Node;
-  /** The members whose volumes were bound while a zone was full, or while a voter had no pod for the scheduler to count. */
+  /** The members whose volumes were bound while a zone was full, or while a member had no pod for the scheduler to count. */
   readonly boundByForce = new Set<string>();
   /** By member. A volume is bound in the zone of its first pod. */
   readonly volumeZones = new Map<string, string>();
@@ -116,9 +116,11 @@ export class Platform extends World {
   #isChoiceFree(pod: PodState): boolean {
     const placed = this.#placed();
     const roomy = this.machines.filter((it) => freeMiB(it, placed) >= memoryOf(pod).requests);
+    // The operator cannot choose whose pod comes first when a quota lets two joining members in again.
+    const bound = [...this.sets.keys()].filter((it) => this.volumeZones.has(it));
     return (
       this.machines.every(({ zone }) => roomy.some((it) => it.zone === zone)) &&
-      votersOf(this).every((it) => this.runs(it))
+      [...votersOf(this), ...bound].every((it) => this.runs(it))
     );
   }
 
