@@ -63,9 +63,6 @@ function followAdvice(world: Platform): boolean {
 const largestRequestMiB = (world: Platform): number =>
   Math.max(...world.podMemories.map((it) => it.requests));
 
-const asksForRoom = ({ cluster }: Platform): boolean =>
-  cluster.status?.problems?.some((it) => it.reason === "MemoryNotGranted") ?? false;
-
 /** Begins and ends at rest. Returns the kinds of waits that have lasted. */
 function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
   const happen = (events: Events): void => {
@@ -99,7 +96,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   // Of two members that start at once, the first may take the second's memory for a larger request.
   // Without resizing, only a restart of the first would free it. The operator restarts no member
   // while another is down, so the status asks for room.
-  if (wereTwoDown && world.resize === "unsupported" && asksForRoom(world))
+  if (wereTwoDown && world.resize === "unsupported" && largestRequestMiB(world) > 256)
     owed = Math.min(owed, world.cluster.spec.replicas - 1);
   while (fewerServing(world, owed) && followAdvice(world)) operator.settle();
   assert.ifError(fewerServing(world, owed));
