@@ -20,6 +20,9 @@ test("the status leads out of two faults during an operation", async () => {
 test("a change that blocks a recovery is taken back, also during a switch of TLS", () =>
   playSeed(1700000695));
 
+test("the status leads out of a handover that has lost its volumes and its storage's key", () =>
+  playSeed(1649208081));
+
 test("the recovery of an empty disk is not offered again and again", () =>
   play("an empty disk", "scaling up", async (trial) => {
     for (const fault of ["the edit is reverted", "all volumes but one are lost"]) {

@@ -153,9 +153,11 @@ export class PairSite extends Site {
     const isFollowing = [...this.jobs.values()].some(
       (it) => it.command === "backup standby" && !it.done,
     );
+    // A handover's Job cannot be built without a quorum, so the old one stays until then.
+    const isHandingOver = this.job?.state === "running" && this.hasQuorum();
     return (
       (isFollowing && this.#keys.standby !== this.keyVersion) ||
-      (this.job?.state === "running" && this.#keys.handover !== this.keyVersion)
+      (isHandingOver && this.#keys.handover !== this.keyVersion)
     );
   }
 
