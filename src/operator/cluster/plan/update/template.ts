@@ -133,7 +133,10 @@ export function retemplateBroken(facts: Facts): Plan | undefined {
     if (isRemoved(facts, member) || leaving.includes(member)) continue;
     // If only another container fails, the member still counts for the quorum.
     if (votes(member) && !facts.voters.every(votes)) continue;
-    if (isStatefulSetStale(facts, member) && failedTemplateProblem(facts) !== undefined) continue;
+    // A learner risks no quorum. It may also be why the template seems to fail, because the next
+    // joining member does not answer before this one is promoted.
+    const isHeldBack = isStatefulSetStale(facts, member) && !facts.learners.includes(member);
+    if (isHeldBack && failedTemplateProblem(facts) !== undefined) continue;
     // A member that is only restarting must not get a change that waits for approval or a
     // maintenance window. Otherwise every eviction would spread that change.
     const roll =
