@@ -32,3 +32,5 @@ test("the recovery of an empty disk is not offered again and again", () =>
     }
     await trial.followAdvice();
   }));
+
+test("the status leads out after each side has taken the pair back", () => playSeed(1923504878));

@@ -7,6 +7,7 @@ import {
   type EtcdClusterSpec,
   isPrimary,
   isStandby,
+  remedyText,
 } from "../../../src/operator/types/index.ts";
 import { harm } from "../losses.ts";
 import { type Side, sides } from "../pair/bucket.ts";
@@ -308,6 +309,14 @@ export function playSeed(seed: number): Promise<void> {
       trial.inject(pick(Object.keys(faults)), pick(trial.sides));
     }
     if (random.below(4) === 0) await trial.promoteBeforeSync(random.below(8));
-    await trial.followAdvice(pick);
+    // Each side may take the pair back from the other, so a user who always does that never ends.
+    let returnsLeft = 2;
+    const isReturn = ({ remedy }: Offer): boolean => remedyText(remedy).includes("reopen-lost-");
+    await trial.followAdvice((all) => {
+      const others = all.filter((it) => !isReturn(it));
+      const offer = pick(returnsLeft > 0 || others.length === 0 ? all : others);
+      if (isReturn(offer)) returnsLeft--;
+      return offer;
+    });
   });
 }
