@@ -2,7 +2,11 @@
 
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../rigs/random.ts";
-import { labelCluster, labelZone } from "../../../src/operator/cluster/objects/index.ts";
+import {
+  initialMemoryMiB,
+  labelCluster,
+  labelZone,
+} from "../../../src/operator/cluster/objects/index.ts";
 import { harm, votersOf } from "../losses.ts";
 import { drivers } from "./driver.ts";
 import {
@@ -96,7 +100,7 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   // Of two members that start at once, the first may take the second's memory for a larger request.
   // Without resizing, only a restart of the first would free it. The operator restarts no member
   // while another is down, so the status asks for room.
-  if (wereTwoDown && world.resize === "unsupported" && largestRequestMiB(world) > 256)
+  if (wereTwoDown && world.resize === "unsupported" && largestRequestMiB(world) > initialMemoryMiB)
     owed = Math.min(owed, world.cluster.spec.replicas - 1);
   while (fewerServing(world, owed) && followAdvice(world)) operator.settle();
   assert.ifError(fewerServing(world, owed));
