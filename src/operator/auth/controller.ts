@@ -28,12 +28,12 @@ import {
   type EtcdCluster,
   type EtcdRole,
   type EtcdUser,
-  explain,
   explainStop,
   isControlledBy,
   type KubeObject,
   resources,
   type UserSummary,
+  withCause,
 } from "../types/index.ts";
 import { describeStep, reportSummary, takeStep } from "./act.ts";
 import { AuthMemory } from "./memory.ts";
@@ -227,8 +227,7 @@ export class AuthController implements KindController<EtcdCluster> {
       } catch (error) {
         metrics.steps.inc({ kind: step.kind, result: "error" });
         if (isConflict(error) || signal.aborted) throw error;
-        const cause = `Cause: ${messageOf(error).slice(0, 800)}`;
-        const { message: text } = explain(`${note} has failed`, cause);
+        const text = withCause(`${note} has failed`, messageOf(error).slice(0, 800));
         logger.warn("step failed", { step: step.kind, detail: text });
         const reason = "StepFailed";
         events.record(subject, { type: "Warning", reason, action: step.kind, note: text });

@@ -25,7 +25,7 @@ import {
   resources,
 } from "../types/index.ts";
 import { inPhase, lookUpWarning } from "./plan/status.ts";
-import type { RestorePlan } from "./plan/types.ts";
+import { type RestorePlan, unchanged } from "./plan/types.ts";
 
 /**
  * Fails the request if the installed CRD would drop status.source.point, which a dry run shows.
@@ -46,7 +46,7 @@ export async function failIfPointIsDropped(
     "dryRun",
   );
   if (tried.status?.source?.point !== undefined) return plan;
-  const { message } = explain(olderDefinition("EtcdRestore"), "Nothing was changed");
+  const { message } = explain(olderDefinition("EtcdRestore"), unchanged);
   return { ...plan, status: inPhase(restore, "Failed", message, timeText(clock.wallMs())) };
 }
 
@@ -107,7 +107,7 @@ export async function act(
   }
   if (make === undefined) return;
   const fail = async (why: string): Promise<void> => {
-    const { message } = explain(why, "Nothing was changed");
+    const { message } = explain(why, unchanged);
     const status = inPhase(restore, "Failed", message, timeText(context.clock.wallMs()));
     await writeStatus(restore, { status }, logger, context, signal);
   };

@@ -16,12 +16,13 @@ import {
   isHandedOver,
   isStandby,
   nextCondition,
+  withCause,
 } from "../../types/index.ts";
 import { isBeingRestored } from "../objects/jobs.ts";
 import { buildCopyJob, clusterPath, copyDigest } from "../objects/storage-jobs.ts";
 import type { CopyJob, ObservedSchedule } from "../observe/observe.ts";
 import { wantsEncryption } from "./encryption.ts";
-import { failureText, withCause } from "./failure.ts";
+import { failureText } from "./failure.ts";
 import { backupState } from "./schedule-status.ts";
 import type { PartPlan, Step } from "./types.ts";
 

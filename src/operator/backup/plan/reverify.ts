@@ -18,12 +18,13 @@ import {
   type Reason,
   type ReverifyStatus,
   verifiedCounts,
+  withCause,
 } from "../../types/index.ts";
 import { isCurrent } from "../objects/cron-job.ts";
 import { isOrphanOfSchedule } from "../objects/names.ts";
 import { buildVerifyCronJob } from "../objects/storage-jobs.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
-import { failureText, withCause } from "./failure.ts";
+import { failureText } from "./failure.ts";
 import type { PartPlan, Step } from "./types.ts";
 
 /**

@@ -154,6 +154,10 @@ export function explain(summary: string, ...added: readonly MessageLine[]): Requ
   return joinAdvice([first.replace(/\.$/, ""), ...facts, ...choices], "\n");
 }
 
+/** `cause` quotes Kubernetes or a Job, and may be long. So it stays out of the first line. */
+export const withCause = (summary: string, cause: string | undefined): string =>
+  explain(summary, cause && `Cause: ${cause}`).message;
+
 /** The message for work that waits until the user takes one of these steps. None loses anything. */
 export const explainStop = (summary: string, ...steps: readonly string[]): string =>
   explain(summary, ...steps.map((step, at) => advise`${at === 0 ? "To go on," : "Or"} ${step}`))

@@ -7,22 +7,25 @@
 
 import {
   conditionOf,
-  explain,
   type FoundProblem,
   firstLine,
   type Problem,
+  withCause,
 } from "../../../types/index.ts";
 import type { Plan } from "../types.ts";
 import type { Facts } from "./facts.ts";
 
-/** What `withCause` adds. Older operators put the cause first, and ended it with "; also: ". */
+/** What `withOtherProblem` adds. Older operators put the cause first, and ended it with "; also: ". */
 const addedCause = /\nAlso [A-Z]\w+: .*$|^.*; also: /;
 
 /**
  * A condition shows one problem, and Helm and Flux show no more than that. So its last line names
  * the cause, without the cause's choices.
  */
-export function withCause({ reason, message }: Problem, cause: FoundProblem | undefined): Problem {
+export function withOtherProblem(
+  { reason, message }: Problem,
+  cause: FoundProblem | undefined,
+): Problem {
   if (cause === undefined || cause.reason === reason) return { reason, message };
   return { reason, message: `${message}\nAlso ${cause.reason}: ${firstLine(cause.message)}.` };
 }
@@ -67,8 +70,7 @@ const stepPrefix = (plan: Plan): string => `${firstLine(plan.message)}: `;
 
 export const stepFailure = (plan: Plan, error: string): Problem => ({
   reason: "StepFailed",
-  message: explain(`${stepPrefix(plan)}the step has failed`, `Cause: ${error.slice(0, 1_000)}`)
-    .message,
+  message: withCause(`${stepPrefix(plan)}the step has failed`, error.slice(0, 1_000)),
 });
 
 /** A step's failure stays in status while the same step is tried again. */

@@ -6,10 +6,12 @@
 import {
   type Advice,
   conditionOf,
+  type EtcdBackupStatus,
   type EtcdCluster,
   type EtcdClusterStatus,
   epochOf,
   explain,
+  firstLine,
   type HeldEpoch,
   type Life,
   lifeOf,
@@ -280,6 +282,17 @@ export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
 
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
   progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
+
+/** Adds the backup's progress to `message`, and the cause if the backup does not run. */
+export function waitForBackup(
+  reason: PlanReason,
+  message: string,
+  backup: EtcdBackupStatus | undefined,
+): Plan {
+  const isDelayed = backup?.reason !== undefined && backup.reason !== "Running";
+  const cause = isDelayed ? ` (${firstLine(backup.message ?? "")})` : "";
+  return withProgress(waitPlan(reason, message + cause, 1_000), backup?.progress);
+}
 
 /** A plan without a step, for a problem that the user has to solve. */
 export function stopPlan(reason: Stop["reason"], text: string | Advice, requeueMs = 10_000): Plan {

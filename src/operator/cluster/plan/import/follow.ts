@@ -8,17 +8,10 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import {
-  advise,
-  explain,
-  explainStop,
-  factsOf,
-  firstLine,
-  optionsOf,
-} from "../../../types/index.ts";
+import { advise, explain, explainStop, factsOf, optionsOf } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
-import { type Facts, isOldHealthy, stepPlan, waitPlan, withProgress } from "../facts/facts.ts";
+import { type Facts, isOldHealthy, stepPlan, waitForBackup, waitPlan } from "../facts/facts.ts";
 import { exitJoin, lossOf } from "../facts/loss.ts";
 import { advanceLearner, awaitThird } from "../members/join.ts";
 import type { Plan } from "../types.ts";
@@ -147,7 +140,7 @@ function awaitBackup(facts: Facts): Plan | undefined {
     const object = buildLastBackup(facts.cluster, name, optionsOf(schedule));
     return stepPlan({ kind: "create", object }, reason, `taking backup ${name}`);
   }
-  const { phase, reason: why, message = "", progress, possiblyStale } = backup.status ?? {};
+  const { phase, message = "", possiblyStale } = backup.status ?? {};
   if (possiblyStale || phase === "Failed" || phase === "Unknown") {
     const what = possiblyStale ? "it was taken without a quorum" : factsOf(message);
     return blocked(
@@ -159,8 +152,7 @@ function awaitBackup(facts: Facts): Plan | undefined {
   }
   if (phase === "Succeeded")
     return latchImport(facts, { backup: name }, `backup ${name} succeeded`);
-  const detail = why === undefined || why === "Running" ? "" : ` (${firstLine(message)})`;
-  return withProgress(waitPlan(reason, `waiting for backup ${name}${detail}`, 1_000), progress);
+  return waitForBackup(reason, `waiting for backup ${name}`, backup.status);
 }
 
 /**

@@ -9,7 +9,6 @@ import {
   explain,
   explainStop,
   factsOf,
-  firstLine,
   type HibernationStatus,
   isHandedOver,
   isHibernated,
@@ -23,8 +22,8 @@ import {
   msSince,
   stepPlan,
   stopPlan,
+  waitForBackup,
   waitPlan,
-  withProgress,
 } from "../facts/facts.ts";
 import { isOnDeadNode, type Loss, volumeLoss } from "../facts/loss.ts";
 import { isInProgress } from "../facts/phases.ts";
@@ -121,10 +120,8 @@ function awaitedBackup(facts: Facts): Plan | undefined {
   if (phase !== "BackingUp") return undefined;
   const problem = backupProblem(facts);
   if (problem !== undefined) return { ...problem, problem, busy: false, requeueMs: 5_000 };
-  const { reason: why, message = "", progress } = facts.observed.lastBackup?.status ?? {};
-  const detail = why === undefined || why === "Running" ? "" : ` (${firstLine(message)})`;
-  const text = `waiting for backup ${backup} before the members stop${detail}`;
-  return withProgress(waitPlan(reason, text, 1_000), progress);
+  const text = `waiting for backup ${backup} before the members stop`;
+  return waitForBackup(reason, text, facts.observed.lastBackup?.status);
 }
 
 function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined {

@@ -18,7 +18,7 @@ import { type Facts, stepPlan } from "../facts/facts.ts";
 import { quotaWarningShare, usedBytes } from "../facts/quota.ts";
 import { oversized } from "../members/other-storage.ts";
 import type { Plan } from "../types.ts";
-import { growthRefusal, volumeSize, volumesOf } from "./storage.ts";
+import { refusedVolume, volumeSize, volumesOf } from "./storage.ts";
 
 /**
  * The volumes grow once the data fills this share of the quota. The rest has to last through the
@@ -58,7 +58,7 @@ function sizeForSeed({ status, life, members }: Facts): number {
  * if the expansion is refused.
  */
 function endRefusedGrowth(facts: Facts): Plan | undefined {
-  if (growthRefusal(facts) === undefined) return undefined;
+  if (refusedVolume(facts) === undefined) return undefined;
   const grownSizeBytes = Math.max(...volumesOf(facts).map((it) => quantityBytes(it.size)));
   if (!(grownSizeBytes < (facts.status.grownSizeBytes ?? 0))) return undefined;
   const message = "spec.storage.maxSize was removed: the volumes no longer grow with the data";

@@ -140,13 +140,17 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
 }
 
 /** PVCs that are not bound yet refuse every change, so only bound ones count. */
+export const refusedVolume = (facts: Facts): ObservedVolume | undefined =>
+  volumesOf(facts).find(
+    (it) => it.capacity !== undefined && facts.observed.growthRefusals?.has(it.name),
+  );
+
 export function growthRefusal(facts: Facts): Advice | undefined {
-  const refusals = facts.observed.growthRefusals;
-  const volume = volumesOf(facts).find((it) => it.capacity !== undefined && refusals?.has(it.name));
+  const volume = refusedVolume(facts);
   if (volume === undefined) return undefined;
   return explain(
     `volume ${volume.name} cannot grow to ${storageSize(facts.cluster)}`,
-    `Cause: ${refusals?.get(volume.name)}`,
+    `Cause: ${facts.observed.growthRefusals?.get(volume.name)}`,
     advise`To go on, allow the expansion`,
     advise`Or set ${sizeField(facts.cluster)} back to ${volumeSize(facts)}`,
   );
@@ -169,7 +173,7 @@ function roomAdvice(facts: Facts): MessageLine {
     return advise`To make room, raise spec.storage.size`;
   if (facts.cluster.spec.paused === true)
     return advise`To let the volumes grow, remove spec.paused`;
-  return growthRefusal(facts) === undefined
+  return refusedVolume(facts) === undefined
     ? `The volumes are growing to ${size} (see kubectl describe pvc)`
     : `The volumes cannot grow to ${size}. Problem StepFailed says why`;
 }
