@@ -9,7 +9,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { askRemotely, hashOfToken } from "../../../src/commands/look-back/index.ts";
-import { listening, numbered, Site } from "./rig.ts";
+import { listening, numbered, recordsOf, Site } from "./rig.ts";
 
 let site: Site;
 let storage: string;
@@ -128,9 +128,15 @@ test("the archive has compacted revisions, their history and their times", async
     const goodMs = Date.now();
     await until("a later second", () => Date.now() > goodMs + 1200);
     const time = new Date(goodMs + 600).toISOString();
+    const history = `quoin history b/k --from ${first} ${storage} --values`;
+    await site.run(history);
+    // The deletion reaches the archive only after the command has read its first times from there.
+    child.kill("SIGSTOP");
     const deleted = await site.remove("b/");
     await site.client.kv.compact(await site.put({ elsewhere: "1" }));
-    const { records } = await site.json(`quoin history b/k --from ${first} ${storage} --values`);
+    const reader = site.spawn(`${history} -w json`);
+    reader.child.stdout?.once("readable", () => child.kill("SIGCONT"));
+    const { records } = recordsOf(await reader.ended);
     assert.deepEqual(
       records.map((it) => [it.revision, it.value]),
       [
@@ -152,6 +158,7 @@ test("the archive has compacted revisions, their history and their times", async
     assert.deepEqual(await site.values("b/"), { "b/theirs": "1" });
     assert.deepEqual(readdirSync(site.scratch), []);
   } finally {
+    child.kill("SIGCONT");
     child.kill();
     await ended;
   }

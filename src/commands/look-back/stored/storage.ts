@@ -162,6 +162,8 @@ export class LocalStorage implements Disposable {
     target: Target,
     history: string | undefined,
   ): AsyncGenerator<AnswerPart, ReplayedArchive> {
+    // A replay may wait for new segments, whose times a clock from before it would lack.
+    this.#clock = undefined;
     // It loads the server's code.
     const { ReplayedArchive } = await import("./archive.ts");
     const search = { choice: await this.#choice(), history, job: await this.#open() };
