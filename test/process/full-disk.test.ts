@@ -177,7 +177,8 @@ test("a leader whose engine waits for space does not keep a member from its snap
   // This fills a segment, so that a cut drops the entries that the stopped member lacks.
   for (let i = 0; i < 70; i++) await client.kv.put("key", randomBytes(mib));
   fillDisk(leader, 0, 0);
-  await client.kv.put("last", randomBytes(mib));
+  // One write may fit into the space that RocksDB's log owns. Only a cut surely needs a new file.
+  for (let i = 0; i <= 10; i++) await client.kv.put("last", "");
   await until("the engine's wait", async () => /engine waits for space/.test(leader.log()), 60);
   behind.start();
   await until("a snapshot", async () => /applied snapshot/.test(behind.log()), 60);
