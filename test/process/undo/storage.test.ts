@@ -136,7 +136,9 @@ test("the archive has compacted revisions, their history and their times", async
     await site.client.kv.compact(await site.put({ elsewhere: "1" }));
     const reader = site.spawn(`${history} -w json`);
     reader.child.stdout?.once("readable", () => child.kill("SIGCONT"));
-    const { records } = recordsOf(await reader.ended);
+    const outcome = await reader.ended;
+    assert.equal(outcome.code, 0, outcome.stderr);
+    const { records } = recordsOf(outcome);
     assert.deepEqual(
       records.map((it) => [it.revision, it.value]),
       [

@@ -162,7 +162,7 @@ export class LocalStorage implements Disposable {
     target: Target,
     history: string | undefined,
   ): AsyncGenerator<AnswerPart, ReplayedArchive> {
-    // A replay may wait for new segments, whose times a clock from before it would lack.
+    // A replay may wait for new segments. Their times need a new listing of the archive.
     this.#clock = undefined;
     // It loads the server's code.
     const { ReplayedArchive } = await import("./archive.ts");
