@@ -106,6 +106,31 @@ test("plan() restarts no other member when the volume of the waiting one is dele
   assert.equal(order(runWithQuorum(world)), "x");
 });
 
+test("plan() does not give a failed template to a running learner that misses its probes", () => {
+  const world = running(1, "fails");
+  world.edit({ replicas: 3 });
+  for (let pass = 0; pass < 50 && world.pods.size < 2; pass++) {
+    if (reconcile(world).plan.step === undefined) world.tick();
+  }
+  world.edit(larger);
+  run(world);
+  assert.notEqual(world.cluster.status?.failedTemplate, undefined);
+  const [learner] = world.peers.filter((it) => it.learner).map((it) => world.nameOf(it));
+  assert.ok(learner);
+
+  const observe = world.observe.bind(world);
+  world.observe = () => {
+    const observed = observe();
+    const members = observed.members.map((member) => {
+      const { probe: _probe, ...silent } = member;
+      return member.name === learner ? silent : member;
+    });
+    return { ...observed, members };
+  };
+  const steps = run(world).filter((line) => /^\s*(apply|delete) /.test(line));
+  assert.deepEqual(steps, []);
+});
+
 test("plan() stops waiting for a restarted member that gets no pod", () => {
   const world = running(3, "starts");
   world.frozen = true;

@@ -124,6 +124,9 @@ export function createMissingStatefulSets(facts: Facts): Plan | undefined {
 const votes = (member: ObservedMember): boolean =>
   member.pod?.deleting === false && member.probe?.leader !== undefined;
 
+const containersRun = ({ pod }: ObservedMember): boolean =>
+  pod?.running === true && pod.stuck === undefined;
+
 /** Gives a broken member the new template at once, since that may fix it. Skips leaving members. */
 export function retemplateBroken(facts: Facts): Plan | undefined {
   const leaving = surplus(facts);
@@ -133,9 +136,10 @@ export function retemplateBroken(facts: Facts): Plan | undefined {
     if (isRemoved(facts, member) || leaving.includes(member)) continue;
     // If only another container fails, the member still counts for the quorum.
     if (votes(member) && !facts.voters.every(votes)) continue;
-    // A learner risks no quorum. It may also be why the template seems to fail, because the next
-    // joining member does not answer before this one is promoted.
-    const isHeldBack = isStatefulSetStale(facts, member) && !facts.learners.includes(member);
+    // A learner that does not run has nothing to lose. It may also be why the template seems to
+    // fail, because the next joining member does not answer before this one is promoted.
+    const isStoppedLearner = facts.learners.includes(member) && !containersRun(member);
+    const isHeldBack = isStatefulSetStale(facts, member) && !isStoppedLearner;
     if (isHeldBack && failedTemplateProblem(facts) !== undefined) continue;
     // A member that is only restarting must not get a change that waits for approval or a
     // maintenance window. Otherwise every eviction would spread that change.
