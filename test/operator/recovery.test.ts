@@ -233,6 +233,17 @@ test("plan() keeps no shorter log than the incident showed, unless the user name
   assert.equal(world.cluster.status?.transition?.phase, "Completed");
 });
 
+test("plan() names the dead node of a survivor that got no inspection Job", () => {
+  const { world, long, id } = twoLeft();
+  world.edit({ quorumRecovery: { incident: id } });
+  harm(world, long, "node-off", "60");
+  world.tick();
+  assert.ok(!run(world, [], 200).some((line) => line.includes(`Job ${long}-inspect`)));
+  const message = world.cluster.status?.transition?.message ?? "";
+  assert.match(message, new RegExp(`${long} was to be kept.*its node has not answered since`));
+  assert.doesNotMatch(message, /Job/);
+});
+
 test("plan() offers the reachable disk, and says what is lost with the unreachable one", () => {
   const { world, long, short } = twoLeft();
   harm(world, long, "node-off", "60");

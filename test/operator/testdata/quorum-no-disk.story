@@ -66,7 +66,7 @@ run
   = spec.quorumRecovery quotes incident token9, which was used already. Incident token1 needs its own consent.
   = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
-  = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume was not read in time, see the Events of Job a-m54-inspect; it may be alive), log up to term 2 index 10, revision 5; restore a backup
+  = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume was not read in time, see the Events of Job a-m54-inspect and of its pod; it may be alive), log up to term 2 index 10, revision 5; restore a backup
 wait 25
 run
   = Available=False(QuorumLost) Progressing=True(WaitingForQuorum) Degraded=True(QuorumLost) Reconciling
@@ -78,4 +78,4 @@ run
   = spec.quorumRecovery quotes incident token9, which was used already. Incident token1 needs its own consent.
   = - To consent, accept the loss of any writes that only the other members had, and run kubectl quoin -n ns recover a --incident=token1
   =   Without the plugin: kubectl -n ns patch etcdcluster a --type=merge -p '{"spec":{"quorumRecovery":{"incident":"token1"}}}'
-  = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume was not read in time, see the Events of Job a-m54-inspect; it may be alive), log up to term 2 index 10, revision 5; restore a backup
+  = recovery Failed: no disk is usable for a recovery: a-m2 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m36 Destroyed (its volume claim is gone), log up to term 2 index 10, revision 5; a-m54 Unreachable (its volume was not read in time, see the Events of Job a-m54-inspect and of its pod; it may be alive), log up to term 2 index 10, revision 5; restore a backup

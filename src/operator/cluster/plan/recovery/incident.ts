@@ -211,7 +211,7 @@ function describeMember(facts: Facts, name: string, before: Incident): IncidentM
   };
 }
 
-function stateOf(member: ObservedMember): Pick<IncidentMember, "state" | "message"> {
+export function stateOf(member: ObservedMember): Pick<IncidentMember, "state" | "message"> {
   const { volume, pod, probe } = member;
   const destruction = destructionOf(member);
   if (destruction !== undefined) return { state: "Destroyed", message: destruction };

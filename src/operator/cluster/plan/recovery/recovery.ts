@@ -43,6 +43,7 @@ import {
   logPositionText,
   openOrCloseIncident,
   recoveryObstacle,
+  stateOf,
 } from "./incident.ts";
 
 const reason = "Recovering";
@@ -313,8 +314,9 @@ function unconsentedLoss(facts: Facts, best: MemberDisk): string | undefined {
   const { survivor, members = [] } = facts.status.incident ?? {};
   const shown = members.find((it) => it.name === survivor);
   if (shown === undefined || compareLogs(shown, best) >= 0) return undefined;
-  if (afterInspection(facts, shown).state !== "Unreachable") return undefined;
-  return `${shown.name} was to be kept (its ${logPositionText(shown)}), but its volume was not read in time, and ${best.name} holds less (its ${logPositionText(best)}): nothing was changed. The Events of Job ${inspectJobName(shown.name)} say why. Fix that, or give consent to the next incident with spec.quorumRecovery.survivor: ${best.name}`;
+  const { state, message } = afterInspection(facts, shown);
+  if (state !== "Unreachable") return undefined;
+  return `${shown.name} was to be kept (its ${logPositionText(shown)}), but it is unreachable (${message}), and ${best.name} holds less (its ${logPositionText(best)}): nothing was changed. Bring it back, or give consent to the next incident with spec.quorumRecovery.survivor: ${best.name}`;
 }
 
 function comparison(chosen: MemberDisk, disks: readonly MemberDisk[]): string {
@@ -360,6 +362,13 @@ function unusable(facts: Facts, disk: InspectedDisk): string | undefined {
   return disk.removed ? "it was removed from the cluster before" : undefined;
 }
 
+function whyNotRead(member: ObservedMember): string {
+  // A member that is not `readable`, as on a dead node, gets no Job.
+  if (member.inspect === undefined) return stateOf(member).message ?? "its pod has not ended";
+  // Kubernetes deletes the pod at the Job's deadline, so only the Events still have the cause.
+  return `its volume was not read in time, see the Events of Job ${inspectJobName(member.name)} and of its pod`;
+}
+
 /** The inspection's report replaces what the member last reported. */
 function afterInspection(facts: Facts, before: IncidentMember): IncidentMember {
   const member = facts.members.find((it) => it.name === before.name);
@@ -372,9 +381,7 @@ function afterInspection(facts: Facts, before: IncidentMember): IncidentMember {
   }
   const disk = diskOf(member.inspect);
   if (disk === undefined) {
-    // Kubernetes deletes the pod at the Job's deadline, so only the Events still have the cause.
-    const message = `its volume was not read in time, see the Events of Job ${inspectJobName(member.name)}; it may be alive`;
-    return { ...before, state: "Unreachable", message };
+    return { ...before, state: "Unreachable", message: `${whyNotRead(member)}; it may be alive` };
   }
   const { lastLogTerm, lastLogIndex, revision } = disk;
   const { message: _message, ...kept } = before;
