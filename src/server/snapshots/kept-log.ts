@@ -120,6 +120,8 @@ export class KeptLog {
     const kept = this.#deps.bytesFrom(needs);
     this.#readFreeBytes();
     if (kept <= this.#allowed(follower, kept)) return;
+    // Entries that are not applied stay anyway, so a new snapshot would release nothing.
+    if (needs >= applied) return;
     // Its next snapshot is at this index or above.
     follower.givenUp = applied;
     // On a small disk, the follower may still go on from the recent log, or from Raft's memory.

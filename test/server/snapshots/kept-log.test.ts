@@ -15,6 +15,8 @@ function leader(diskBytes?: number, catchupEntries = 10) {
   const world = {
     nowMs: 0,
     last: 0,
+    /** So many of the last entries are not applied. */
+    unapplied: 0,
     firstIndex: 1,
     hasPeers: true,
     stateBytes: 100 * mib,
@@ -30,7 +32,8 @@ function leader(diskBytes?: number, catchupEntries = 10) {
     const own = { ...follower, id: 1n as MemberId, match: world.last as Index };
     const id = own.id;
     const { firstIndex } = world;
-    return { id, applied: world.last, firstIndex, progress: [own, follower] } as unknown as Status;
+    const applied = world.last - world.unapplied;
+    return { id, applied, firstIndex, progress: [own, follower] } as unknown as Status;
   };
   const kept = new KeptLog({
     clock: { nowMs: () => world.nowMs } as Clock,
@@ -125,6 +128,19 @@ test("a transfer that stands still begins anew when more is written than the sna
   transfer.end();
   snapshotAt(world.last);
   assert.equal(kept.floor(0), world.last, "the log is kept for the new one");
+});
+
+test("entries that cannot commit without the follower do not end its transfer", () => {
+  const { world, kept, snapshotAt } = leader();
+  snapshotAt(10);
+  const transfer = kept.transfer(two);
+  world.unapplied = 900 * mib;
+  world.last = 10 + world.unapplied;
+  kept.check(0);
+  assert.deepEqual([transfer.signal.aborted, world.warnings], [false, []]);
+  world.unapplied = 0;
+  kept.check(0);
+  assert.equal(transfer.signal.aborted, true, "a new snapshot releases them once they are applied");
 });
 
 test("a member that installs its snapshot has longer, but not without end", async () => {
