@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { playSeed } from "./sweep.ts";
 
-const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
+/** Each has broken a rule before. */
+const regressions = [223153195];
+const seeds = [...Array.from({ length: 60 }, (_, i) => i + 1), ...regressions];
 
 test("a pair starts a second writer only by consent, repeats no revision, and ends with its primary serving", async () => {
   const met = new Set<string>();

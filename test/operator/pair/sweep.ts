@@ -313,6 +313,7 @@ class Scenario {
       [other, "follow"],
       [other, "reopen"],
       [other, "force"],
+      [primary, "follow"],
     ] as const;
     const choice = choices.find(
       ([side, action]) => ![undefined, this.#more.consent].includes(pair.advised(side, action)),
