@@ -26,7 +26,9 @@ import {
   peerUrl as peerUrlOf,
   quotaInArgs,
   recordedSecretVersions,
+  recordOf,
   type SecretVersions,
+  type SetRecord,
   seedJobName,
   templateMemoryMiB,
 } from "../../src/operator/cluster/objects/index.ts";
@@ -116,6 +118,7 @@ export interface SetState {
   digest: string;
   initialCluster: string;
   template?: V1PodSpec | undefined;
+  record?: SetRecord;
 }
 
 export interface PodState {
@@ -780,6 +783,7 @@ export class World {
         labels: (object as StatefulSet).spec?.template.metadata?.labels,
         memoryMiB,
         quotaBytes: quotaInArgs(template?.containers[0]?.args),
+        record: recordOf(object as StatefulSet),
       });
       return;
     }
