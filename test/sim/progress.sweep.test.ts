@@ -24,3 +24,7 @@ test("drawn loads have no failure that the fair share or stepping aside causes",
   for (let seed = 0; seed < 6; seed++) if (await checkProgress(String(seed))) judged++;
   assert.ok(judged >= 4, `only ${judged} loads were light enough`);
 });
+
+test("a leader with a slow disk keeps leading if the links are too slow for a transfer", async () => {
+  assert.ok(await checkProgress("1799177669835"));
+});

@@ -93,6 +93,11 @@ const slowAskPeriods = 4;
  * load, the leadership would otherwise move from member to member without end.
  */
 const slowTransferPauseMs = 300_000;
+/**
+ * A leader whose disk is only slow keeps leading if its successor's report took more than this many
+ * periods. A transfer takes two round trips, and one that outlasts a period can lose writes.
+ */
+const slowLinkPeriods = 0.25;
 /** A member without a leader asks its clients to reconnect once in this many periods. */
 const leaderlessPeriods = 4;
 
@@ -117,6 +122,13 @@ interface HealthOptions extends Pick<VitalsOptions, "wal" | "appliedIndex" | "on
   readonly askPeer: AskPeer;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+interface TimedAnswer {
+  readonly answer: Answer;
+  /** The `Clock.nowMs` at which it was requested. */
+  readonly askedMs: number;
+  readonly tookMs: number;
 }
 
 export class Health {
@@ -144,8 +156,8 @@ export class Health {
   #isProbed = false;
   /** The `Vitals.runMs` at which the member last began to drain. */
   #drainingSinceMs = 0;
-  /** The other voters' last answers, each with the `Clock.nowMs` at which it was requested. */
-  readonly #answers = new Map<MemberId, { readonly answer: Answer; readonly askedMs: number }>();
+  /** The other voters' last answers. */
+  readonly #answers = new Map<MemberId, TimedAnswer>();
   /** The voters to which a request is in flight. */
   readonly #asking = new Set<MemberId>();
   #askedMs = Number.NEGATIVE_INFINITY;
@@ -327,7 +339,8 @@ export class Health {
         // An election or one lost answer must not bring clients back to a member that cannot serve.
         // So an unready member keeps the voter's earlier answer, until that expires.
         const isInconclusive = answer === "silent" || (answer !== "unknown" && !answer.serves);
-        if (!isInconclusive || !this.isUnready) this.#answers.set(id, { answer, askedMs });
+        if (isInconclusive && this.isUnready) return;
+        this.#answers.set(id, { answer, askedMs, tookMs: clock.nowMs() - askedMs });
       });
     }
   }
@@ -395,6 +408,8 @@ export class Health {
       this.#starvedVoters(cause),
     );
     if (target === undefined) return;
+    const { tookMs = 0 } = this.#answers.get(target) ?? {};
+    if (cause === "DiskSlow" && tookMs > slowLinkPeriods * this.#periodMs) return;
     logger.warn("this leader is sick; handing over", { cause, to: hexId(target) });
     this.#isTransferring = true;
     this.#transferStartedMs = clock.nowMs();
