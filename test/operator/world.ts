@@ -522,6 +522,7 @@ export class World {
       name,
       ...(volume && ours(volume) ? { volume: { name: volume.claim, ...volume, lost: false } } : {}),
       ...(set ? { statefulSet: { ...set, controlled: true, deleting: false } } : {}),
+      ...(set?.record ? { recorded: set.record } : {}),
       ...(observedPod ? { pod: observedPod } : {}),
       ...(job
         ? {

@@ -131,7 +131,7 @@ export class Platform extends World {
     const { next } = observed;
     return {
       ...observed,
-      members: observed.members.map((it) => this.#withRecord(this.#withGoneNode(it))),
+      members: observed.members.map((it) => this.#withGoneNode(it)),
       ...(next && { next: { ...next, members: next.members.map((it) => this.#withGoneNode(it)) } }),
       nodes: {
         zones: new Map([...this.volumeZones].filter(([name]) => this.nodeOf.has(name))),
@@ -152,12 +152,6 @@ export class Platform extends World {
   goneHost(member: string): string | undefined {
     const host = this.#volumeHosts.get(this.volumes.get(member)?.uid ?? "");
     return this.machines.some((it) => it.name === host) ? undefined : host;
-  }
-
-  /** With the record, the operator can lower a memory request while a change of the spec is due. */
-  #withRecord(member: ObservedMember): ObservedMember {
-    const recorded = this.sets.get(member.name)?.record;
-    return recorded === undefined ? member : { ...member, recorded };
   }
 
   #withGoneNode(member: ObservedMember): ObservedMember {
