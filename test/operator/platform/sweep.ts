@@ -64,14 +64,26 @@ function followAdvice(world: Platform): boolean {
   return true;
 }
 
+/** Whether the scheduler has given the member's room to a new member, whose volume it bound in that zone. */
+function isDisplaced(world: Platform, member: string, settled: readonly string[]): boolean {
+  const rivals = [...world.boundByForce].filter((it) => !settled.includes(it));
+  return (
+    world.pods.get(member)?.memory?.insufficientMemory !== undefined &&
+    rivals.some((it) => world.volumeZones.get(it) === world.volumeZones.get(member))
+  );
+}
+
 const largestRequestMiB = (world: Platform): number =>
   Math.max(...world.podMemories.map((it) => it.requests));
 
 /** Begins and ends at rest. Returns the kinds of waits that have lasted. */
 function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] {
+  const evicted: string[] = [];
   const happen = (events: Events): void => {
     const [name, event] = pick(Object.entries(events));
+    const before = serving(world);
     event(world, pick);
+    if (name === "an eviction") evicted.push(...before.filter((it) => !world.runs(it)));
     operator.log.push(
       `${name}: ${JSON.stringify([world.cluster.spec.replicas, world.policy, world.machines.map((it) => it.memoryMiB)])}`,
     );
@@ -101,6 +113,10 @@ function playEpisode(world: Platform, operator: Operator, pick: Pick): string[] 
   // Without resizing, only a restart of the first would free it. The operator restarts no member
   // while another is down, so the status asks for room.
   if (wereTwoDown && world.resize === "unsupported" && largestRequestMiB(world) > initialMemoryMiB)
+    owed = Math.min(owed, world.cluster.spec.replicas - 1);
+  // The operator cannot reserve the room of an evicted member, so a joining one may take it. The
+  // status asks for room.
+  if (evicted.some((it) => isDisplaced(world, it, settled)))
     owed = Math.min(owed, world.cluster.spec.replicas - 1);
   while (fewerServing(world, owed) && followAdvice(world)) operator.settle();
   assert.ifError(fewerServing(world, owed));
