@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { playSeed } from "./sweep.ts";
 
 /** Each has broken a rule before. */
-const regressions = [223153195];
+const regressions = [223153195, 1784222673];
 const seeds = [...Array.from({ length: 60 }, (_, i) => i + 1), ...regressions];
 
 test("a pair starts a second writer only by consent, repeats no revision, and ends with its primary serving", async () => {

@@ -289,7 +289,7 @@ class Scenario {
     // A queue for nodes stays, and only makes each step slower.
     const hasQueue = sides.some((it) => pair.site(it).nodeWaitMs > 0);
     for (let left = 12; left > 0 && !pair.isServedBy(this.#primary); left--) {
-      for (let waits = hasQueue ? 4 : 1; waits > 0; waits--) await pair.wait(130);
+      await (hasQueue ? this.#waitForQueuedJobs() : pair.wait(130));
       if (!hasQueue) await pair.assertSplitBrainShows();
       for (const { cluster } of pair.sites.values())
         for (const { reason } of cluster.status?.problems ?? []) this.met.add(reason);
@@ -301,20 +301,33 @@ class Scenario {
     await pair.assertServedBy(this.#primary);
   }
 
+  /** The archivers poll meanwhile, as real ones do. An outdated report would end a queued claim. */
+  async #waitForQueuedJobs(): Promise<void> {
+    const { pair } = this;
+    for (let left = 4; left > 0; left--) {
+      await pair.settle();
+      pair.pass(130);
+      for (const site of pair.sites.values()) await site.archive();
+    }
+    await pair.settle();
+  }
+
   /** The user wants the primary to serve, and lets the other side serve only if nothing else is offered. */
   #followStatus(): void {
     const { pair } = this;
     const primary = this.#primary;
     const other = otherThan(primary);
     if (sides.some((side) => recover(pair, pair.site(side)))) return;
-    const choices = [
+    const choices: [Side, string][] = [
       [primary, "reopen"],
       [primary, "force"],
       [other, "follow"],
       [other, "reopen"],
       [other, "force"],
-      [primary, "follow"],
-    ] as const;
+    ];
+    // Giving up the primary must not hide that a consent to keep it had no effect.
+    if (!pair.advised(primary, "reopen") && !pair.advised(primary, "force"))
+      choices.push([primary, "follow"]);
     const choice = choices.find(
       ([side, action]) => ![undefined, this.#more.consent].includes(pair.advised(side, action)),
     );
