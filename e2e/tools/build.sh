@@ -107,11 +107,6 @@ compile() {
       npm ci --prefix "$out" --ignore-scripts --no-audit --no-fund >&2
     return
   fi
-  # Go downloads the toolchain that go.mod names, like a module. Under GOTOOLCHAIN=local, which Go's
-  # images set, it would ignore that line.
-  local toolchain
-  toolchain=$(awk '$1 == "toolchain" { print $2 }' go.mod)
-  if [ -n "$toolchain" ]; then local -x GOTOOLCHAIN=$toolchain; fi
   local what=()
   if grep -q '^tool' go.mod; then what+=(tool); fi
   if compgen -G '*.go' >/dev/null; then what+=(.); fi

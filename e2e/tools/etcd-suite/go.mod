@@ -2,7 +2,7 @@
 // go get -t go.etcd.io/etcd/tests/v3/common@VERSION go.etcd.io/etcd/tests/v3/e2e@VERSION
 module tools/etcd-suite
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/VividCortex/ewma v1.2.0 // indirect

@@ -2,8 +2,6 @@ module tools/k8s-next
 
 go 1.27.0
 
-toolchain go1.27.3
-
 tool k8s.io/kubernetes/cmd/kube-apiserver
 
 require (
