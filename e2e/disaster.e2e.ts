@@ -60,7 +60,7 @@ const spec = { replicas: 3, storage: { size: "1Gi" } };
  * makes the client start over.
  */
 async function watchUntilTold(client: Client, seen: () => void): Promise<number> {
-  for (let startRevision = 2; ; ) {
+  for (let startRevision = 2; ;) {
     try {
       for await (const answer of client.watch.watch("key-", { prefix: true, startRevision })) {
         startRevision = Math.max(startRevision, (answer.events.at(-1)?.kv?.modRevision ?? 0) + 1);

@@ -73,7 +73,7 @@ class Group implements Disposable {
   /** A process may be forking or dying, so this tries for a second. */
   [Symbol.dispose](): void {
     process.off("exit", this.#onExit);
-    for (const untilMs = performance.now() + 1000; existsSync(this.#folder); ) {
+    for (const untilMs = performance.now() + 1000; existsSync(this.#folder);) {
       try {
         for (const pid of readFileSync(procsOf(this.#folder), "utf8").match(/\d+/g) ?? [])
           writeFileSync(procsOf(this.#hierarchy.home), pid);

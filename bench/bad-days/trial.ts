@@ -119,7 +119,7 @@ async function run(trial: Trial): Promise<Outcome> {
 
   const count = (kind: ClientKind): Counts => countsOf(sightings, traffic, kind, span, Date.now());
   // A request shows up only when it ends, which can take its whole timeout.
-  for (let recoveryMs = 0; ; ) {
+  for (let recoveryMs = 0; ;) {
     const leftMs =
       span.toMs + Math.min(recoveryMs + traffic.timeoutMs + calmMs, recoveryMsMax) - Date.now();
     if (leftMs <= 0) break;

@@ -65,7 +65,7 @@ export async function* gathered(source: AsyncIterable<Uint8Array>): AsyncGenerat
   let buffer = Buffer.allocUnsafeSlow(chunkBytes);
   let used = 0;
   for await (const chunk of source) {
-    for (let at = 0; at < chunk.byteLength; ) {
+    for (let at = 0; at < chunk.byteLength;) {
       const some = chunk.subarray(at, at + chunkBytes - used);
       buffer.set(some, used);
       used += some.byteLength;

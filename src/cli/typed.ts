@@ -41,7 +41,7 @@ function readWords(path: string): string[] | undefined {
     return undefined;
   }
   const words: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = bytes.indexOf(0, at);
     words.push(textOfBytes(bytes.subarray(at, end)));
     at = end + 1;

@@ -17,7 +17,7 @@ export class GatheringWriter {
 
   /** Copies `bytes`. Rejects if an earlier write has failed. */
   async add(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const some = bytes.subarray(at, at + bufferBytes - this.#used);
       this.#filling.set(some, this.#used);
       this.#used += some.length;

@@ -23,7 +23,7 @@ export class ByteQueue {
       return piece;
     }
     const piece = Buffer.allocUnsafe(n);
-    for (let filled = 0; filled < n; ) {
+    for (let filled = 0; filled < n;) {
       const chunk = this.#chunks[0] as Buffer;
       const part = Math.min(n - filled, chunk.length - this.#head);
       chunk.copy(piece, filled, this.#head, this.#head + part);

@@ -150,7 +150,7 @@ async function followLogs(
       position.error = text;
     }
   };
-  for (let pods = initialPods; !signal.aborted; ) {
+  for (let pods = initialPods; !signal.aborted;) {
     for (const pod of pods) {
       const uid = pod.metadata.uid ?? "";
       const position = followed.get(uid) ?? { time: "" };

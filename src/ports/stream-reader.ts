@@ -17,7 +17,7 @@ export class StreamReader {
   /** The next `length` bytes, as they have arrived. Rejects if the stream ends before. */
   async parts(length: number): Promise<Buffer[]> {
     const parts: Buffer[] = [];
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       if (await this.isAtEnd())
         throw new Error(this.#earlyEndText ?? `the stream ends ${left} bytes early`);
       const part = this.takeArrived(left);
@@ -42,7 +42,7 @@ export class StreamReader {
   /** The next `length` bytes, or fewer at the end of the stream. They stay unread. */
   async peek(length: number): Promise<Buffer> {
     const parts = this.#ahead.length > 0 ? [this.#ahead] : [];
-    for (let have = this.#ahead.length; have < length; ) {
+    for (let have = this.#ahead.length; have < length;) {
       const next = await this.#chunks.next();
       if (next.done === true) break;
       parts.push(asBuffer(next.value));

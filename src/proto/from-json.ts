@@ -47,7 +47,7 @@ class Scanner {
   /** Quotes and marks each number that JSON.parse might round. Throws on a duplicate member. */
   marked(): string {
     const text = this.#text;
-    for (let at = 0; at < text.length; ) at = this.#step(text.charCodeAt(at), at);
+    for (let at = 0; at < text.length;) at = this.#step(text.charCodeAt(at), at);
     return this.#parts.length === 0 ? text : this.#parts.join("") + text.slice(this.#copied);
   }
 

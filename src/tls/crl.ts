@@ -151,7 +151,7 @@ function readItem(bytes: Buffer, at: number): Item {
 
 function itemsOf(content: Buffer): Item[] {
   const items: Item[] = [];
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const item = readItem(content, at);
     items.push(item);
     at = item.end;

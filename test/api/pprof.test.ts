@@ -7,7 +7,7 @@ import { createClock } from "../../src/io/index.ts";
 /** Decodes consecutive varints. */
 function varints(bytes: Buffer): number[] {
   const all: number[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     let n = 0;
     for (let scale = 1; ; scale *= 128) {
       const byte = bytes[at++] as number;
@@ -27,7 +27,7 @@ function fields(bytes: Buffer): Map<number, Buffer[]> {
     while ((bytes[at] as number) >= 128) at++;
     return at + 1;
   };
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [tag = 0] = varints(bytes.subarray(at, end(at)));
     at = end(at);
     let value = bytes.subarray(at, end(at));

@@ -41,7 +41,7 @@ function openUnread(member: Member) {
 
 /** Resolves to the count once it has not changed for 20 turns. */
 async function settled(count: () => number): Promise<number> {
-  for (let before = -1; before !== count(); ) {
+  for (let before = -1; before !== count();) {
     before = count();
     for (let turn = 0; turn < 20; turn++) await setImmediate();
   }

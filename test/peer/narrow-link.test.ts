@@ -69,7 +69,7 @@ async function fullStream(t: TestContext, scheme: "http" | "https") {
   const chunks: AsyncIterator<Buffer> = incoming[Symbol.asyncIterator]();
   const got: Message[] = [];
   const read = async (bytes: number): Promise<void> => {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const chunk: Buffer = (await chunks.next()).value;
       decoder.push(chunk, got);
       left -= chunk.length;

@@ -23,7 +23,7 @@ const valueBytes = 64 * 1024;
 /** Overwrites keys that take three quarters of the quota, with compactions in between. */
 async function overwrite(client: Client, totalBytes: number): Promise<void> {
   const keys = (0.75 * quotaBytes) / valueBytes;
-  for (let puts = 0; puts * valueBytes < totalBytes; ) {
+  for (let puts = 0; puts * valueBytes < totalBytes;) {
     const put = () => putRandom(client, `key/${puts++ % keys}`, valueBytes);
     const revisions = await Promise.all(Array.from({ length: 24 }, put));
     assert.ok(!revisions.includes("full"), "compactions keep the data below the quota");

@@ -83,7 +83,7 @@ class Story {
   /** Lets everything arrive, except at the stalled clients. The others must then miss nothing. */
   settle(stalled: readonly (WatchClient | undefined)[] = []): void {
     const readers = (): WatchClient[] => this.clients.filter((it) => !stalled.includes(it));
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       for (const stream of this.streams) stream.apply(1000);
       isBusy = [
         ...this.streams.flatMap((it) => [it.serve(), it.deliver()]),

@@ -58,7 +58,7 @@ class Wire {
 
   /** In chunks of any size. */
   write(below: Below, bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const to = Math.min(bytes.length, at + 1 + below(below(3) === 0 ? 20 : 20_000));
       this.#end.write(bytes.subarray(at, to));
       at = to;
@@ -165,7 +165,7 @@ test(`${count} conversations, proper and damaged, from seed ${seed}`, async (t) 
 
 test(`20000 header blocks from seed ${seed} decode or end, within the size of a list`, () => {
   const most = 4096;
-  for (let n = 0; n < 20_000; ) {
+  for (let n = 0; n < 20_000;) {
     const below = generator(seed * 7_000_003 + n);
     const decoder = new HpackDecoder(most);
     for (let result = "ok"; result === "ok" && n < 20_000; n++) {

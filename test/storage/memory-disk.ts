@@ -36,7 +36,7 @@ class Inode {
         if (keep()) bytes = applied(bytes, op);
         continue;
       }
-      for (let from = 0; from < op.bytes.byteLength; ) {
+      for (let from = 0; from < op.bytes.byteLength;) {
         const length = Math.min(512 - ((op.at + from) % 512), op.bytes.byteLength - from);
         const part = op.bytes.subarray(from, from + length);
         if (keep()) bytes = applied(bytes, { kind: "write", at: op.at + from, bytes: part });

@@ -24,7 +24,7 @@ export function watchLeftovers(): string {
 export function killMarked(mark: string): void {
   const killed = new Set<number>();
   // A process may start another between the search and its end.
-  for (let before = -1; killed.size > before; ) {
+  for (let before = -1; killed.size > before;) {
     before = killed.size;
     for (const pid of processIds()
       .filter((it) => hasMark(it, mark))

@@ -131,7 +131,7 @@ function* nodeJson(
 
 /** Never cuts a UTF-8 sequence, which has at most three continuation bytes. */
 function* slicesOf(value: Uint8Array): Generator<Uint8Array> {
-  for (let from = 0; from < value.length; ) {
+  for (let from = 0; from < value.length;) {
     let to = from + sliceBytes;
     for (let i = 0; i < 3 && ((value[to] ?? 0) & 0xc0) === 0x80; i++) to++;
     yield value.subarray(from, to);

@@ -95,7 +95,7 @@ export class LongAnswer {
 
   /** Like `kvs`, over several turns. All calls for one answer share the budget of a turn. */
   *kvsInTurns(kvs: readonly Uint8Array[], tag = kvTag): Encoding<void> {
-    for (let at = 0; at < kvs.length; ) {
+    for (let at = 0; at < kvs.length;) {
       yield* this.#maybeYield();
       const to = this.#budget.add(kvs, at);
       this.kvs(to - at === kvs.length ? kvs : kvs.slice(at, to), tag);

@@ -223,7 +223,7 @@ export async function decodeFrame(
     )
       throw new SegmentDamage("a frame's body belongs to another header");
     const batches: quoinpb.LogBatch[] = [];
-    for (let at = hashBytes; at < plain.length; ) {
+    for (let at = hashBytes; at < plain.length;) {
       const end = at + 4 + plain.readUInt32BE(at);
       batches.push(quoinpb.decodeLogBatch(plain.subarray(at + 4, end)));
       at = end;

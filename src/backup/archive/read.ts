@@ -122,7 +122,7 @@ export async function endOfHistory(
   place: ArchivePlace,
   history: HistoryLog,
 ): Promise<FrameHeader | undefined> {
-  for (let segment = history.segments.at(-1); segment !== undefined; ) {
+  for (let segment = history.segments.at(-1); segment !== undefined;) {
     try {
       let end: FrameHeader | undefined;
       for await (const { header } of framesOf(place, history, segment)) end = header;
@@ -207,7 +207,7 @@ function pathOf(
 ): Segment[] {
   const waiting = segments.filter(({ key }) => !failed.has(key)).sort((a, b) => b.after - a.after);
   const path: Segment[] = [];
-  for (let index = after; index < through; ) {
+  for (let index = after; index < through;) {
     let furthest: Segment | undefined;
     while ((waiting.at(-1)?.after ?? Number.POSITIVE_INFINITY) <= index) {
       const segment = waiting.pop() as Segment;

@@ -65,7 +65,7 @@ async function listArchives(
       undefined,
     );
     if (problem) logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem });
-    for (let left = archiveContents.histories; left.length > 0; ) {
+    for (let left = archiveContents.histories; left.length > 0;) {
       const { lineage } = left.at(-1) as (typeof left)[number];
       const histories = historiesOfFamily(graph, { lineage }).filter((it) => left.includes(it));
       for (const { contradiction: problem } of histories)

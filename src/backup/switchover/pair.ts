@@ -72,7 +72,7 @@ export async function lookUpPair(
     return { sides, epochs };
   };
   if (question.keep !== undefined) await recordChoice(pair, await read(), question.keep);
-  for (const begunAt = performance.now(); ; ) {
+  for (const begunAt = performance.now(); ;) {
     const { sides, epochs } = await read();
     const coldProblem = epochs?.coldProblem;
     const withCold = (text: string): string =>

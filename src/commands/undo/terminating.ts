@@ -75,7 +75,7 @@ export async function revisionBeforeMark(
   signal: AbortSignal,
 ): Promise<number | undefined> {
   try {
-    for (let kv = marked; ; ) {
+    for (let kv = marked; ;) {
       const revision = kv.modRevision - 1;
       const [earlier] = (await client.kv.get(kv.key, { revision, signal })).kvs;
       if (earlier === undefined) return undefined;

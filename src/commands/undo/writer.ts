@@ -60,7 +60,7 @@ export class UndoWriter {
 
   /** Throws RpcError, or the signal's reason. */
   async write(batch: readonly Write[]): Promise<void> {
-    for (let left = batch; left.length > 0; ) {
+    for (let left = batch; left.length > 0;) {
       this.#o.signal.throwIfAborted();
       const count = fitting(left, this.#limits);
       left = [...(await this.#attempt(left.slice(0, count))), ...left.slice(count)];

@@ -67,7 +67,7 @@ async function write(
   const results = new Results();
   let sent = 0;
   const writer = async (client: Client): Promise<void> => {
-    for (; sent < keys; ) {
+    for (; sent < keys;) {
       sent++;
       await results.note(client.kv.put(randomKey(prefix, keyBytes), value));
       progress.count("writing", results.done, "keys", keys);

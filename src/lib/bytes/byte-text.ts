@@ -14,7 +14,7 @@ export function textOfBytes(bytes: Uint8Array): string {
   // A client of etcd can log megabytes of such bytes, so this makes no string for each of them.
   const units = Buffer.alloc(2 * buffer.length);
   let end = 0;
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const length = utf8Length(buffer, at);
     const code = length === 0 ? escapeBase + buffer[at]! : codePointAt(buffer, at, length);
     // Above U+FFFF, UTF-16 takes two surrogates.

@@ -29,7 +29,7 @@ const hex = (n: number, digits: number): string => n.toString(16).padStart(digit
 export function goQuote(value: string | Uint8Array): string {
   const bytes = typeof value === "string" ? bytesOfText(value) : Buffer.from(value);
   let text = '"';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = utf8Length(bytes, at);
     if (length === 0) {
       text += `\\x${hex(bytes[at] as number, 2)}`;

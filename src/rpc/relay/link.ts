@@ -184,7 +184,7 @@ export class Link {
   #process(batch: ArrayBuffer): void {
     const view = new DataView(batch);
     const end = batch.byteLength;
-    for (let at = batchHeadBytes; at < end && !this.#isClosed; ) {
+    for (let at = batchHeadBytes; at < end && !this.#isClosed;) {
       const kind = view.getUint8(at);
       const length = view.getUint32(at + 15, true);
       let payload: Payload =
@@ -243,7 +243,7 @@ export class Link {
   #copy(record: WaitingRecord, bytes: number): void {
     record.left -= bytes;
     this.waitingBytes -= bytes;
-    for (let todo = bytes; todo > 0; ) {
+    for (let todo = bytes; todo > 0;) {
       const part = record.parts[record.part] as Uint8Array;
       const some = Math.min(todo, part.length - record.offset);
       const piece =

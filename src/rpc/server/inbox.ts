@@ -108,7 +108,7 @@ export class Inbox {
   detach(): void {
     if (this.#request !== undefined) this.#request = detached(this.#request);
     const waiting = this.#waiting;
-    for (let i = Math.max(0, waiting.length - this.#views); i < waiting.length; ) {
+    for (let i = Math.max(0, waiting.length - this.#views); i < waiting.length;) {
       i = detachGroup(waiting, i);
     }
     this.#views = 0;

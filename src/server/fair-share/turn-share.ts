@@ -119,7 +119,7 @@ export class TurnShare {
     const round = ++this.#round;
     this.#directMs = 0;
     let nowMs = this.#clock.nowMs();
-    for (let spentMs = 0; spentMs < this.#turnMs; ) {
+    for (let spentMs = 0; spentMs < this.#turnMs;) {
       const work = queue.head;
       if (work === undefined || work.afterRound === round) break;
       queue.take(work.costMs);

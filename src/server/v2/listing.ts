@@ -161,7 +161,7 @@ function listDirectory(
   const collect = (rows: readonly Uint8Array[], from: number): void => {
     const end = Math.min(rows.length, from + keysOfTurn);
     let to = from;
-    for (let bytes = 0; to < end && bytes < bytesOfTurn; ) bytes += rows[to++]!.length;
+    for (let bytes = 0; to < end && bytes < bytesOfTurn;) bytes += rows[to++]!.length;
     const error = decoding(() => addChildren(children, rows.slice(from, to), read));
     if (error !== undefined) reply(error);
     else if (caller.ended) reply(serverError("Canceled"));

@@ -266,7 +266,7 @@ export class Backend {
     this.#tier.beginPrefetch();
     const missing = rows.filter(({ main, sub }) => !this.#tier.has(main, sub));
     let bytes = 0;
-    for (let from = 0; from < missing.length; ) {
+    for (let from = 0; from < missing.length;) {
       const count = from === 0 ? this.#firstRows : rowsToFetch(from, bytes, bytesMax - bytes);
       const some = missing.slice(from, from + count);
       const keys = some.map(({ main, sub }) => revRowKey(main, sub, false));

@@ -267,7 +267,7 @@ export class MemoryTier {
   /** `stays` gets a row's offset with its marks. The rows that it accepts move to the newest slab. */
   #evictSlab(slab: Slab, stays: (word: number) => boolean): void {
     const b = slab.bytes;
-    for (let at = 0; at < slab.used; ) {
+    for (let at = 0; at < slab.used;) {
       const head = b.readUInt32LE(at);
       const tombstone = head >= tombstoneMark;
       const length = head & ~tombstoneMark;

@@ -69,7 +69,7 @@ class RecordReader {
 
   /** Returns the block's flaw, if it has one. Only the file's last block is short. */
   take(block: Buffer): string | undefined {
-    for (let at = 0; at + headBytes <= block.length; ) {
+    for (let at = 0; at + headBytes <= block.length;) {
       const type = block[at + typeAt] as number;
       const length = block.readUInt16LE(at + 4);
       const end = at + headBytes + length;

@@ -69,7 +69,7 @@ export class TableSet implements Omit<EngineScans, "copy"> {
   async *scan(range: ScanRange): AsyncGenerator<readonly Row[]> {
     const runs = this.#runs.map((run) => new RunReader(scanRun(run, range)));
     try {
-      for (let left = runs; ; ) {
+      for (let left = runs; ;) {
         for (const run of left) if (run.isUsedUp) await run.refill();
         left = left.filter((run) => !run.isUsedUp);
         if (left.length === 0) return;

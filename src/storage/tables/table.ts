@@ -172,7 +172,7 @@ export class Table {
   }
 
   async #read(buffer: Buffer, at: number): Promise<Buffer> {
-    for (let have = 0; have < buffer.length; ) {
+    for (let have = 0; have < buffer.length;) {
       const { bytesRead } = await poolReads.run(() =>
         this.#file.read(buffer, have, buffer.length - have, at + have),
       );
@@ -204,7 +204,7 @@ const entriesEnd = (block: Buffer): number => block.length - 4 * (restartCount(b
 function named(block: Buffer): Map<string, Uint8Array> {
   const entries = new Map<string, Uint8Array>();
   let name = "";
-  for (const cursor = new Cursor(block); cursor.at < entriesEnd(block); ) {
+  for (const cursor = new Cursor(block); cursor.at < entriesEnd(block);) {
     const shared = cursor.number();
     const rest = cursor.number();
     const valueBytes = cursor.number();
@@ -260,7 +260,7 @@ class RowDecoder {
   /** The values are views of `block`, and the keys are copies. */
   decode(block: Buffer, rows: Row[]): void {
     const { buffer, byteOffset } = block;
-    for (const cursor = new Cursor(block), end = entriesEnd(block); cursor.at < end; ) {
+    for (const cursor = new Cursor(block), end = entriesEnd(block); cursor.at < end;) {
       const shared = cursor.number();
       const length = shared + cursor.number();
       const valueBytes = cursor.number();

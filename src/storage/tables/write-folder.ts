@@ -91,7 +91,7 @@ class TablesWriter {
   async write(chunks: AsyncIterable<readonly Row[]>, tableBytes: number): Promise<ManifestTable[]> {
     try {
       for await (const rows of chunks) {
-        for (let at = 0; at < rows.length; ) {
+        for (let at = 0; at < rows.length;) {
           const table = this.#table ?? (await this.#begin());
           at = fill(table.encoder, rows, at, tableBytes);
           if (table.encoder.size >= tableBytes) await this.#end(table);

@@ -83,7 +83,7 @@ class RunReader {
   /** Passes the entries to `take`, in order, until it returns false. `end` says how far to read ahead. */
   async each(run: EntryRun, take: (entry: Entry) => boolean, end: () => number): Promise<void> {
     [this.#offset, this.#crc, this.#chunkEnd] = [run.from.offset, run.from.crc, end];
-    for (let index = run.from.index; index <= run.last; ) {
+    for (let index = run.from.index; index <= run.last;) {
       const record = await this.#next();
       if (record.type !== RecordType.entry) continue;
       const entry = this.#decode(() => raftpb.decodeEntry(record.data));

@@ -30,7 +30,7 @@ async function tree({ endpoint }: Member, path: string): Promise<unknown> {
 
 test("copying a v2 tree", needsEtcd35, async (t) => {
   const [[source], [member]] = await Promise.all([startCluster(t, etcd35), startCluster(t, quoin)]);
-  for (let index = 0; index < 30; ) index = await put(source, "/a?value=old");
+  for (let index = 0; index < 30;) index = await put(source, "/a?value=old");
   for (const key of keys) await put(source, key);
   const util = (...args: string[]) =>
     launch(ours("quoin"), ["util", ...args, `--endpoints=${member.endpoint}`]).ended;

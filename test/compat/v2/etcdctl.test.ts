@@ -95,7 +95,7 @@ function etcdctl(file: string, member: Member, args: readonly string[], stdin = 
 async function transcript(t: TestContext, file: string, server: Program): Promise<object[]> {
   const [member] = await startCluster(t, server);
   // etcd counts its own records too, so the servers begin at different indexes.
-  for (let index = 0; index < 10; ) index = await put(member, "/_padding?value=x");
+  for (let index = 0; index < 10;) index = await put(member, "/_padding?value=x");
   const results: object[] = [];
   const mask = (text: string): string =>
     masked(text, member)

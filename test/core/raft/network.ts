@@ -87,7 +87,7 @@ export function exchange(
   nodes: readonly RawNode[],
   passes: (m: Message) => boolean = () => true,
 ): void {
-  for (let moved = true; moved; ) {
+  for (let moved = true; moved;) {
     moved = false;
     for (const node of nodes) {
       for (const m of settle(node)) {

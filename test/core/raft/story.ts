@@ -354,7 +354,7 @@ export class Story {
   /** Runs these members (default: all) until they are idle. */
   #stabilize(ids: MemberId[]): void {
     const chosen = ids.length > 0 ? ids : ([...this.#actors.keys()] as MemberId[]);
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (const id of chosen) {
         const a = this.#actor(String(id));

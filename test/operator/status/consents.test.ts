@@ -19,7 +19,7 @@ async function started(): Promise<Pair> {
 /** The sides that warn at any time while the pair settles. */
 async function warners(pair: Pair): Promise<Side[]> {
   const found = new Set<Side>();
-  for (let idle = 0; idle < 6; ) {
+  for (let idle = 0; idle < 6;) {
     idle = (await pair.round()) ? 0 : idle + 1;
     for (const [side, { cluster }] of pair.sites) {
       if (cluster.status?.observedGeneration !== cluster.metadata.generation) continue;

@@ -67,7 +67,7 @@ test("groups that always have jobs get equal costs, and so do the flows of each,
     const costs = new Map(groups.flat().map((flow) => [flow, random.pick([0.5, 2, 10])]));
     const served = new Map<Flow, number>();
     for (const flow of groups.flat()) for (let i = 0; i < 2; i++) queue.push(flow, workOf(flow, 1));
-    for (let totalMs = 0; totalMs < 20_000; ) {
+    for (let totalMs = 0; totalMs < 20_000;) {
       const { flow } = takeNext(queue);
       const costMs = costs.get(flow) as number;
       queue.correct(flow, costMs - 1);

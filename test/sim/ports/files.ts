@@ -62,7 +62,7 @@ export class Inode {
         continue;
       }
       const { at, bytes } = change;
-      for (let from = 0; from < bytes.length; ) {
+      for (let from = 0; from < bytes.length;) {
         const length = Math.min(sectorBytes - ((at + from) % sectorBytes), bytes.length - from);
         const part = bytes.subarray(from, from + length);
         if (random.chance(keepPercent)) {

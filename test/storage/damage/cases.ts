@@ -99,7 +99,7 @@ function aim(kind: string, bytes: Buffer, random: Random): number {
 /** Where the records of a sound WAL segment begin. */
 export function frameStarts(bytes: Buffer): number[] {
   const starts: number[] = [];
-  for (let at = 0; at + 8 <= bytes.length && bytes.readUInt32LE(at) > 0; ) {
+  for (let at = 0; at + 8 <= bytes.length && bytes.readUInt32LE(at) > 0;) {
     starts.push(at);
     at += 8 + 8 * Math.ceil(bytes.readUInt32LE(at) / 8);
   }
@@ -110,7 +110,7 @@ export function frameStarts(bytes: Buffer): number[] {
 export function fragmentStarts(bytes: Buffer): number[] {
   const blockBytes = 32 * 1024;
   const starts: number[] = [];
-  for (let at = 0; at + 7 <= bytes.length; ) {
+  for (let at = 0; at + 7 <= bytes.length;) {
     starts.push(at);
     at += 7 + bytes.readUInt16LE(at + 4);
     const left = blockBytes - (at % blockBytes);

@@ -32,7 +32,7 @@ function readOnce(dir: string): Files | undefined {
 
 /** What a kill at this moment would leave. RocksDB's threads go on, so it reads until two passes agree. */
 export function readFiles(dir: string): Files {
-  for (let before = readOnce(dir); ; ) {
+  for (let before = readOnce(dir); ;) {
     const now = readOnce(dir);
     const isSame = ([path, bytes]: [string, Buffer]) => before?.get(path)?.equals(bytes);
     if (now !== undefined && now.size === before?.size && [...now].every(isSame)) return now;

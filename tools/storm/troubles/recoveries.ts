@@ -46,7 +46,7 @@ class Counters implements AsyncDisposable {
 
   /** Waits for this many more writes. Only a stall misses the deadline, and a slow machine does not. */
   async write(count: number): Promise<void> {
-    for (const end = (await this.#cluster.serving()) + count; this.revision < end; ) {
+    for (const end = (await this.#cluster.serving()) + count; this.revision < end;) {
       const before = this.revision;
       await this.#cluster.waitFor("a counter to grow", async () => this.revision > before);
     }
@@ -58,7 +58,7 @@ class Counters implements AsyncDisposable {
   }
 
   async #count({ direct }: Host, key: string): Promise<void> {
-    for (let mod = 0; !this.#end.signal.aborted; ) {
+    for (let mod = 0; !this.#end.signal.aborted;) {
       const txn = {
         compare: [compare.modRevision(key, "=", mod)],
         success: [op.put(key, `after ${mod}`), op.get(key)],

@@ -26,7 +26,7 @@ export function partWriter(
   return {
     async write(chunk) {
       assertOpen();
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         // A full part waits for more data, so that the last part of an object is never empty.
         if (filled === partBytes) {
           await sending;

@@ -91,7 +91,7 @@ export class S3Upload implements ObjectWriter {
 
   async write(chunk: Uint8Array): Promise<void> {
     await this.#doing(async () => {
-      for (let at = 0; at < chunk.byteLength; ) {
+      for (let at = 0; at < chunk.byteLength;) {
         this.#filling ??= this.#free.pop() ?? Buffer.allocUnsafeSlow(this.#partBytes);
         const taken = Math.min(chunk.byteLength - at, this.#partBytes - this.#filled);
         this.#filling.set(chunk.subarray(at, at + taken), this.#filled);

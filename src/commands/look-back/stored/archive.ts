@@ -101,7 +101,7 @@ export class ReplayedArchive implements AsyncDisposable {
 
   async *keys({ key, rangeEnd }: StoredRange): Pages {
     const request = rpcpb.newRangeRequest({ key, rangeEnd, limit: 16 });
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const { kvs, more } = await this.#range(request);
       const page = kvs.map((row) => mvccpb.decodeKeyValue(row));
       const last = page.at(-1);
@@ -159,7 +159,7 @@ export class ReplayedArchive implements AsyncDisposable {
     for await (const batch of readBatches(store, history, replay.position, throughIndex)) {
       for (const end of [...indexesBeforeCompactions(batch), batch.last?.index ?? 0]) {
         // An entry makes at most one revision, so this stops at `through`.
-        for (let { index, revision } = replay.position; index < end && revision < through; ) {
+        for (let { index, revision } = replay.position; index < end && revision < through;) {
           await replay.apply(batch, { index: Math.min(end, index + through - revision) });
           ({ index, revision } = replay.position);
         }

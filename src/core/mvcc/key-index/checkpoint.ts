@@ -173,7 +173,7 @@ export class CheckpointDecoder {
     const { tree, leases } = this.#history;
     const { table } = tree;
     const key = this.#key;
-    for (const cursor = new Cursor(block); cursor.at < block.length; ) {
+    for (const cursor = new Cursor(block); cursor.at < block.length;) {
       const start = cursor.number();
       if (start > 0) this.#takeKey(cursor, start - 1);
       const main = cursor.number() as Revision;

@@ -180,7 +180,7 @@ export function* removableRows(
   const { table } = tree;
   let rows: CompactedRow[] = [];
   let visited = 0;
-  for (let start: string | undefined = ""; start !== undefined; ) {
+  for (let start: string | undefined = ""; start !== undefined;) {
     const heads: RecordId[] = [];
     const range = { start, end: undefined };
     start = undefined;

@@ -63,7 +63,7 @@ export class KeyTails {
   }
 
   release(tail: BlockId): void {
-    for (let id = tail; id !== 0; ) {
+    for (let id = tail; id !== 0;) {
       const next = this.#next(id);
       this.pool.release(id);
       id = next;

@@ -122,7 +122,7 @@ export class RevisionTable {
 
   /** Like `at`, but 0 for a tombstone too. */
   liveAt(head: RecordId, at: number): RecordId {
-    for (let id = head; id !== 0; ) {
+    for (let id = head; id !== 0;) {
       const view = this.#views[id >>> chunkBits]!;
       const base = offsetOf(id);
       if (view.getFloat64(base + mainAt, true) <= at) {

@@ -109,7 +109,7 @@ export class TreeShape {
     for (let i = pages.size(branch) - 1; i >= 0; i--) {
       if (pages.size(pages.value(branch, i)) === 0) pages.removeChild(branch, i);
     }
-    for (let i = 0; i + 1 < pages.size(branch); ) {
+    for (let i = 0; i + 1 < pages.size(branch);) {
       if (!this.#maybeMerge(branch, i)) i++;
     }
   }

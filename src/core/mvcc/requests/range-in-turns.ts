@@ -180,7 +180,7 @@ function* sorted(
     left -= keys.length;
     if (request.sortTarget === SortTarget.Value) {
       yield* budget.spend(0);
-      for (let from = 0; from < keys.length; ) {
+      for (let from = 0; from < keys.length;) {
         const run = yield* mapSome(session, budget, keys, from, (key) => withValue(session, key));
         from += run.length;
         const visited = run.length;

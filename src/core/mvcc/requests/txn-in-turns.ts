@@ -216,7 +216,7 @@ export function* deleteKeysInTurns(
 ): InTurns<DeleteResult> {
   const { session, budget } = run;
   let deleted = 0;
-  for (let at = 0; at < keys.length; ) {
+  for (let at = 0; at < keys.length;) {
     const begun = at;
     for (; at < keys.length && !budget.ends((at - begun) * keysOfDelete); at++) {
       const key = keys[at]!;

@@ -62,7 +62,7 @@ export function* survey(
 /** A child may have only deleted keys. Yields undefined for each key that is in no child. */
 function* childrenOf(tree: KeyTree, prefix: string): Generator<string | undefined, void, void> {
   const { end } = rangeOfPrefix(prefix);
-  for (let start: string | undefined = prefix; start !== undefined; ) {
+  for (let start: string | undefined = prefix; start !== undefined;) {
     const key = firstKey(tree, start, end);
     if (key === undefined) return;
     const child = childOf(prefix, key);

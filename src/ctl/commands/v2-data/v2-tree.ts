@@ -125,7 +125,7 @@ export class TreeWalk {
 
   async #copyAll(nodes: readonly SourceNode[]): Promise<void> {
     const keys = nodes.filter(({ value }) => value !== undefined);
-    for (let at = 0; at < keys.length; ) {
+    for (let at = 0; at < keys.length;) {
       // Clients sort a queue by index as well as by name, so in-order keys are written one by one.
       const next = keys.slice(at, at + copiesAtOnce);
       const batch = next.some(isInOrderKey) ? next.slice(0, 1) : next;

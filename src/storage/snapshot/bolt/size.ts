@@ -42,7 +42,7 @@ export function pagesAtMost({ rows, bytes, keyBytesMax }: RowsSize): number {
   const child = elementBytes + keyBytesMax;
   const children = Math.max(2, Math.floor((defaultPageBytes - pageHeaderBytes) / child));
   const branchPages = pagesOf(pageHeaderBytes + children * child);
-  for (let nodes = leaves; nodes > 1; ) {
+  for (let nodes = leaves; nodes > 1;) {
     nodes = Math.ceil(nodes / children);
     pages += nodes * branchPages;
   }

@@ -79,7 +79,7 @@ export async function* writeBolt(
   for (const bucket of buckets) {
     const tree = new Tree(pages);
     for await (const rows of bucket.rows()) {
-      for (let at = 0; at < rows.length; ) {
+      for (let at = 0; at < rows.length;) {
         at = tree.addUntilPage(rows, at);
         yield* pages.take();
       }
@@ -222,7 +222,7 @@ class Tree {
 
   /** Adds rows from `from` on until a leaf is closed. Returns the next row. */
   addUntilPage(rows: readonly Row[], from: number): number {
-    for (let at = from; at < rows.length; ) {
+    for (let at = from; at < rows.length;) {
       const [key, value] = rows[at++] as Row;
       this.#leaf.add(key, value, 0);
       if (!isFullLeaf(this.#leaf.bytes)) continue;

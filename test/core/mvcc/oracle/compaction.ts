@@ -153,7 +153,7 @@ export class CompactionPass {
 /** Drops empty children and merges small neighbours; at least one child stays. */
 function mergeChildren(node: TreeNode, tree: KeyTree): void {
   const { keys, children } = node;
-  for (let i = 0; i + 1 < children.length; ) {
+  for (let i = 0; i + 1 < children.length;) {
     const left = children[i]!;
     const right = children[i + 1]!;
     const small = sizeOf(left) + sizeOf(right) <= mergeBelow;

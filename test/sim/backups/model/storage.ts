@@ -100,7 +100,7 @@ export class Storage {
       },
       writeSmall: put,
       async *list(prefix, range = {}) {
-        for (let { after } = range; ; ) {
+        for (let { after } = range; ;) {
           const objects = await page(prefix, { ...range, after });
           yield* objects;
           if (objects.length < pageKeys) return;
