@@ -4,7 +4,7 @@ if (process.platform !== "linux") {
   const where =
     process.platform === "win32"
       ? "in a clone inside WSL 2"
-      : 'in a Linux VM, or in a container: docker run -it -v "$PWD":/quoin -w /quoin node:22 bash';
+      : 'in a Linux VM, or in a container: docker run -it -v "$PWD":/quoin -w /quoin node:26 bash';
   console.error(`Quoin runs only on Linux, so run this command ${where}`);
   process.exit(1);
 }

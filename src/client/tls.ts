@@ -129,8 +129,7 @@ function addressOf(target: string): { path: string } | { host: string; port: num
 }
 
 function dialOptions({ ca, cert, key, insecureSkipVerify }: TlsOptions, name: string): DialOptions {
-  // Node 20 cannot list the system's roots. It then trusts the roots that are built into it.
-  const systemRoots = () => (insecureSkipVerify ? [] : tls().getCACertificates?.("system"));
+  const systemRoots = () => (insecureSkipVerify ? [] : tls().getCACertificates("system"));
   const trusted = ca === undefined ? systemRoots() : [normalizePem(ca)];
   return {
     secureContext: tls().createSecureContext({
@@ -139,7 +138,7 @@ function dialOptions({ ca, cert, key, insecureSkipVerify }: TlsOptions, name: st
       allowPartialTrustChain: true,
       ...(cert && key && loadKeyPair(Buffer.from(cert), Buffer.from(key))),
     }),
-    authorities: new Authorities(() => trusted ?? tls().rootCertificates),
+    authorities: new Authorities(() => trusted),
     servername: serverNameOf(name),
     rejectUnauthorized: insecureSkipVerify !== true,
     checkServerIdentity: (_, shown) => hostProblem(new (crypto().X509Certificate)(shown.raw), name),

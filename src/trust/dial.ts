@@ -109,7 +109,6 @@ function serverProblem(
   options: DialOptions,
   authorities: Authorities,
 ): Error | undefined {
-  // Node 20 hands out the chain only once.
   const leaf = socket.getPeerX509Certificate();
   const shown = leaf?.toLegacyObject();
   if (leaf === undefined || shown?.raw === undefined) {

@@ -25,7 +25,7 @@ import {
 } from "../../rigs/members/member.ts";
 import { Hopeless, until } from "../../rigs/until.ts";
 import { type Client, compare, Election, op, Session } from "../../src/client/index.ts";
-import { isFullRun, node20, pack, run, userEnvironment, withNode } from "./user-machine.ts";
+import { oldestNode, pack, run, userEnvironment, withNode } from "./user-machine.ts";
 
 const project = mkdtempSync(join(tmpdir(), "quoin client-"));
 after(() => rmSync(project, { recursive: true, force: true }));
@@ -47,7 +47,7 @@ function writeExample(name: string, code: string): void {
 }
 
 before(async () => {
-  const env = await withNode(node20);
+  const env = await withNode(oldestNode);
   writeFileSync(join(project, "package.json"), '{ "type": "module" }');
   const tarball = await pack(join(root, "packages", "client"), project, env);
   await run(["npm", "install", "--offline", tarball], project, env);
@@ -195,7 +195,7 @@ async function checkExpiredCandidate(client: Client): Promise<void> {
 }
 
 const ownNode = process.versions.node;
-const versions = [node20, ownNode, ...(isFullRun ? ["22.24.0", "24.21.0"] : [])];
+const versions = [oldestNode, ownNode];
 
 for (const [server, program] of Object.entries({ quoin, etcd: etcd() })) {
   const skip = program === undefined && "needs Go to build etcd";

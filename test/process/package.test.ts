@@ -1,4 +1,4 @@
-// Installs the main package as a user of Node 20 does, always below a path with a blank.
+// Installs the main package as a user of another Node does, always below a path with a blank.
 
 import assert from "node:assert/strict";
 import {
@@ -19,9 +19,9 @@ import { pathToFileURL } from "node:url";
 import { root } from "../../rigs/checkout.ts";
 import { Page } from "../../rigs/manual-page.ts";
 import { bareEnvironment, createMembers } from "../../rigs/members/member.ts";
-import { fetchPackage, isFullRun, node20, pack, run, withNode } from "./user-machine.ts";
+import { fetchPackage, isFullRun, oldestNode, pack, run, withNode } from "./user-machine.ts";
 
-const env = await withNode(node20);
+const env = await withNode(oldestNode);
 const folder = mkdtempSync(join(tmpdir(), "quoin package-"));
 // The git URLs have no blank.
 const repositories = mkdtempSync(join(tmpdir(), "quoin-git-"));
@@ -86,7 +86,7 @@ async function checkPrograms(bin: string): Promise<void> {
 async function checkProject(project: string): Promise<void> {
   await checkPrograms(join(project, "node_modules", ".bin"));
   const script = 'console.log(process.versions.node, require("quoin/client").Client.name)';
-  assert.equal(await run(["node", "-e", script], project, env), `${node20} Client\n`);
+  assert.equal(await run(["node", "-e", script], project, env), `${oldestNode} Client\n`);
 }
 
 /** Resolves to the folder of the installed programs. */

@@ -9,7 +9,8 @@ import { root } from "../../rigs/checkout.ts";
 /** `npm run test:all` and `npm run test:packages` set this variable. It adds the slowest cases. */
 export const isFullRun = process.env["QUOIN_TEST_PACKAGES"] === "all";
 
-export const node20 = "20.20.2";
+/** The oldest Node that `engines` allows. */
+export const oldestNode = "26.0.0";
 
 /** Resolves to the standard output. If the command fails, the error holds both outputs. */
 export function run(

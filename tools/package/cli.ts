@@ -25,7 +25,7 @@ async function buildClient(folder: string): Promise<void> {
     metafile: true,
     format: "esm",
     platform: "node",
-    target: "node20",
+    target: "node26",
     keepNames: true,
     logLevel: "warning",
   });

@@ -12,13 +12,7 @@ export function callUnary(
   request: Uint8Array,
   options: ChannelCallOptions,
 ): { readonly call: ClientCall; readonly answer: Promise<Uint8Array> } {
-  // The client's package runs on Node 20, which has no Promise.withResolvers.
-  let resolve: (answer: Uint8Array) => void;
-  let reject: (error: unknown) => void;
-  const promise = new Promise<Uint8Array>((onAnswer, onError) => {
-    resolve = onAnswer;
-    reject = onError;
-  });
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
   let answer: Uint8Array | undefined;
   let isTooMuch = false;
   const call = channel.call(path, options, {
