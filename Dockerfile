@@ -23,7 +23,7 @@ RUN --mount=type=cache,target=/root/.npm \
     if [ -e /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi; \
     npm ci --ignore-scripts
 
-# Node and RocksDB need libatomic, which the runtime image lacks. Scanners and the release's SBOM
+# Node needs libatomic, which the runtime image lacks. Scanners and the release's SBOM
 # read the package's version from status.d.
 ARG TARGETARCH
 RUN set -eu; \

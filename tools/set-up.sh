@@ -5,7 +5,7 @@ lacks_npm_packages() {
   [ ! -x node_modules/.bin/node ] || [ package-lock.json -nt node_modules/.package-lock.json ]
 }
 
-# Node and RocksDB need libatomic, which a bare Debian lacks.
+# Node needs libatomic, which a bare Debian lacks.
 lacks_libatomic() {
   local libraries
   libraries=$(PATH=$PATH:/sbin:/usr/sbin ldconfig -p 2>/dev/null) || return 1

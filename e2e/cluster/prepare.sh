@@ -17,7 +17,7 @@ packages=("$@")
   buildah mmdebstrap debian-archive-keyring   # images, from a base made here
   gcc libc6-dev openssl curl                  # the nodes' init process, certificates, checks
   e2fsprogs util-linux procps                 # volumes of a fixed size; namespaces and locks
-  libatomic1                                  # for Node and RocksDB on the host
+  libatomic1                                  # for Node on the host
 )
 
 in_path() { type -P "$@" >/dev/null; }

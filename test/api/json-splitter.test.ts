@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { fc } from "../../rigs/fast-check.ts";
 import { JsonSplitter, ValueTooLong } from "../../src/api/gateway/json-splitter.ts";
 
-test("JsonSplitter finds the objects of a stream, wherever it is cut", () => {
+test("JsonSplitter finds the objects of a stream, wherever it is cut", async () => {
   const objects = fc.array(fc.dictionary(fc.string(), fc.jsonValue()), { maxLength: 5 });
   const blanks = fc.constantFrom("", " ", "\n", " \r\n\t");
   const cuts = fc.array(fc.nat({ max: 500 }), { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(objects, blanks, cuts, (values, blank, at) => {
       const whole = Buffer.from(values.map((v) => blank + JSON.stringify(v)).join("") + blank);
       const splitter = new JsonSplitter(1 << 20);

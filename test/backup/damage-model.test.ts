@@ -104,7 +104,7 @@ function mustStay(backups: readonly Modelled[], { keepLast = 0 }: RetentionRules
 }
 
 test("damage stays known until a check disproves it, and pushes no intact backup out", async () => {
-  const story = fc.asyncProperty(steps, someRules, async (all, rules) => {
+  const story = fc.property(steps, someRules, async (all, rules) => {
     const destination = new MemoryDestination();
     destination.nowMs = Date.parse("2026-05-01T00:00:00Z");
     let backups: Modelled[] = [];

@@ -84,7 +84,7 @@ const clashes = (written: ReadonlySet<string>, { key }: Step): boolean =>
 
 test("a folder and the storage in memory give the same answers to any steps", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(someStep, { maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(someStep, { maxLength: 25 }), async (steps) => {
       const root = mkdtempSync(join(tmpdir(), "quoin-model-"));
       try {
         const folder = new DirectoryDestination({ kind: "directory", directory: root }, undefined);

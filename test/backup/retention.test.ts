@@ -19,7 +19,7 @@ function keptOf(manifests: readonly Manifest[], rules: RetentionRules, now: stri
 /** One manifest per day at `hour`, from `first` to `last` inclusive. */
 function daily(first: string, last: string, hour = "03"): Manifest[] {
   const made: Manifest[] = [];
-  for (let ms = Date.parse(`${first}T${hour}:00:00Z`); ms <= Date.parse(`${last}T23:59:59Z`); ) {
+  for (let ms = Date.parse(`${first}T${hour}:00:00Z`); ms <= Date.parse(`${last}T23:59:59Z`);) {
     made.push(madeManifest(ms));
     ms += dayMs;
   }
@@ -187,8 +187,8 @@ const someArtifacts = fc
       }),
   );
 
-test("retain() neither loses nor doubles an artifact, whatever their order", () => {
-  fc.assert(
+test("retain() neither loses nor doubles an artifact, whatever their order", async () => {
+  await fc.assert(
     fc.property(someArtifacts, someRules, fc.nat(24 * 130), (all, rules, hours) => {
       const nowMs = firstMs + hours * hourMs;
       const { kept, dropped } = retain(all, rules, nowMs);
@@ -200,8 +200,8 @@ test("retain() neither loses nor doubles an artifact, whatever their order", () 
   );
 });
 
-test("retain() never drops the newest, nor the newest verified, nor anything one rule alone keeps", () => {
-  fc.assert(
+test("retain() never drops the newest, nor the newest verified, nor anything one rule alone keeps", async () => {
+  await fc.assert(
     fc.property(someArtifacts, someRules, (all, rules) => {
       const nowMs = firstMs + 121 * dayMs;
       const kept = new Set(retain(all, rules, nowMs).kept.map(({ manifest }) => manifest.key));
@@ -218,8 +218,8 @@ test("retain() never drops the newest, nor the newest verified, nor anything one
   );
 });
 
-test("retain() run after every backup keeps in the end what a single run at the end keeps", () => {
-  fc.assert(
+test("retain() run after every backup keeps in the end what a single run at the end keeps", async () => {
+  await fc.assert(
     fc.property(someArtifacts, someRules, (all, rules) => {
       let present: Manifest[] = [];
       for (const manifest of all) {

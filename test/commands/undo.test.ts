@@ -25,7 +25,7 @@ test("the merge finds every difference, wherever the pages end", async () => {
     .map((it) => new Map(it));
   const size = fc.integer({ min: 1, max: 5 });
   await fc.assert(
-    fc.asyncProperty(state, state, size, size, async (a, b, m, n) => {
+    fc.property(state, state, size, size, async (a, b, m, n) => {
       const found = await Array.fromAsync(changesBetween(pagesOf(a, m), pagesOf(b, n), () => 0));
       const wanted = Array.from({ length: 21 }, (_, key) => key)
         .filter((key) => a.get(key) !== b.get(key))
@@ -47,8 +47,8 @@ const hostile = fc.oneof(
     .map((it) => Buffer.from(it.join(""))),
 );
 
-test("no key or value reaches the terminal raw, and JSON keeps its bytes", () => {
-  fc.assert(
+test("no key or value reaches the terminal raw, and JSON keeps its bytes", async () => {
+  await fc.assert(
     fc.property(hostile, hostile, (a, b) => {
       const json = jsonLine(bytesField("key", a));
       for (const line of [shownKey(a), json, ...diffLines(a, b), shellWord(textOfBytes(a))]) {
@@ -60,8 +60,8 @@ test("no key or value reaches the terminal raw, and JSON keeps its bytes", () =>
   );
 });
 
-test("a shell reads a quoted word as the same bytes", () => {
-  const words = fc.sample(hostile, 200).filter((it) => !it.includes(0));
+test("a shell reads a quoted word as the same bytes", async () => {
+  const words = (await fc.sample(hostile, { numRuns: 200 })).filter((it) => !it.includes(0));
   const script = `printf '%s\\0' ${words.map((it) => shellWord(textOfBytes(it))).join(" ")}`;
   const wanted = Buffer.concat(words.flatMap((it) => [it, Buffer.of(0)]));
   assert.deepEqual(execFileSync("bash", ["-c", script]), wanted);

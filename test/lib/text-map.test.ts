@@ -13,9 +13,9 @@ const text = fc
   .map(([pieces, tail]) => pieces.map((letter) => letter.repeat(hashedLengthMax)).join("") + tail);
 const change = fc.constantFrom("set", "set", "set", "set", "delete", "delete", "delete", "clear");
 
-test("TextMap and TextSet behave as Map does, also in their order", () => {
+test("TextMap and TextSet behave as Map does, also in their order", async () => {
   const steps = fc.array(fc.tuple(change, text, text), { minLength: 20, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const model = new Map<string, number>();
       const map = new TextMap<number>();

@@ -18,9 +18,9 @@ test("generate() writes what is committed", () => {
   }
 });
 
-test("counter() keeps every safe integer and clamps the rest", () => {
+test("counter() keeps every safe integer and clamps the rest", async () => {
   const anySafe = fc.oneof(fc.maxSafeInteger(), fc.constantFrom(0, 127, 128, 2 ** 32, 2 ** 53 - 1));
-  fc.assert(
+  await fc.assert(
     fc.property(anySafe, (n) => {
       const w = new Writer(10);
       w.counter(n);
@@ -32,8 +32,8 @@ test("counter() keeps every safe integer and clamps the rest", () => {
   assert.equal(new Reader(w.bytes).counter(), Number.MAX_SAFE_INTEGER);
 });
 
-test("id() keeps all 64 bits", () => {
-  fc.assert(
+test("id() keeps all 64 bits", async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (n) => {
       const w = new Writer(10);
       w.id(n);
@@ -82,8 +82,8 @@ test("decodeMessage() returns what encodeMessage() was given", () => {
   assert.deepEqual(raftpb.decodeMessage(raftpb.encodeMessage(m)), m);
 });
 
-test("decode throws ProtoError, never anything else, for random bytes", () => {
-  fc.assert(
+test("decode throws ProtoError, never anything else, for random bytes", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         rpcpb.decodeTxnRequest(bytes);

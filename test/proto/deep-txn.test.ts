@@ -28,7 +28,7 @@ function rowsAfter(write: (f: Fixture) => void) {
   return [...f.rows.rows.values()];
 }
 
-test("a flattened txn writes the same rows as the nested one, also in turns", () => {
+test("a flattened txn writes the same rows as the nested one, also in turns", async () => {
   const property = fc.property(anyTxn(3), (txn) => {
     const header = { id: 7n, username: "m\udcfcller", authRevision: 3 };
     const entry = rpcpb.encodeInternalRaftRequest(rpcpb.newInternalRaftRequest({ header, txn }));
@@ -39,7 +39,7 @@ test("a flattened txn writes the same rows as the nested one, also in turns", ()
     const inTurns = rowsAfter((f) => [...f.store.writeInTurns({ txn: flat.txn! }, 2, {})]);
     assert.deepEqual([atOnce, inTurns], [expected, expected]);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test("an entry whose txn is 50,000 levels deep is applied", () => {

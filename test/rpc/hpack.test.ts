@@ -99,8 +99,8 @@ test("HpackDecoder cuts lists beyond the limit and stays in step", () => {
   assert.equal(decoder.tooLarge, false);
 });
 
-test("HpackDecoder never throws, whatever the bytes", () => {
-  fc.assert(
+test("HpackDecoder never throws, whatever the bytes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 10 }), (blocks) => {
       const decoder = new HpackDecoder(1000);
       for (const bytes of blocks) {

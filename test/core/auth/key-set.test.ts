@@ -32,8 +32,8 @@ const probes = keys.flatMap((k) => [
 ]);
 const last = Uint8Array.of(255, 255, 255, 255);
 
-test("covers() agrees with checking each key of the range", () => {
-  fc.assert(
+test("covers() agrees with checking each key of the range", async () => {
+  await fc.assert(
     fc.property(fc.array(permission, { maxLength: 6 }), range, (permissions, asked) => {
       const set = new KeySet(permissions);
       const wanted = [...probes, last].filter((k) => has(asked, k));

@@ -168,9 +168,9 @@ test("restoreLease() brings leases back without time; records() is what was pers
   assert.deepEqual([le.count, le.leaseOf("k"), le.primary], [0, 0n, false]);
 });
 
-test("DeadlineQueue always offers the earliest, whatever was moved or deleted", () => {
+test("DeadlineQueue always offers the earliest, whatever was moved or deleted", async () => {
   const change = fc.tuple(fc.nat(20), fc.option(fc.nat(50)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 120 }), (changes) => {
       const items = Array.from({ length: 21 }, (_, n) => ({ n }));
       const queue = new DeadlineQueue<{ n: number }>();

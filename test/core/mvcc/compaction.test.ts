@@ -31,9 +31,9 @@ function withoutFirst(all: Rows, removed: Parameters<Rows["delete"]>[0], count: 
   return left;
 }
 
-test("compactStep() names rows in an order that may be interrupted anywhere", () => {
+test("compactStep() names rows in an order that may be interrupted anywhere", async () => {
   const write = fc.record({ key: fc.constantFrom("a", "b", "c"), isDelete: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(write, { minLength: 5, maxLength: 40 }),
       fc.nat(),

@@ -62,8 +62,8 @@ function hashed(all: readonly Row[], at: number, compacted: number): Row[] {
   });
 }
 
-test("hashKv() is the same before and after physical compaction, and follows etcd's rule", () => {
-  fc.assert(
+test("hashKv() is the same before and after physical compaction, and follows etcd's rule", async () => {
+  await fc.assert(
     fc.property(
       fc.array(write, { minLength: 1, maxLength: 25 }),
       fc.nat(),

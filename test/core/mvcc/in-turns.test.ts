@@ -67,8 +67,8 @@ const anyRange: fc.Arbitrary<RangeRequest> = fc
   })
   .map(({ span: [from, to], ...more }) => range(from, to, more));
 
-test("rangeInTurns() answers as range() does, and so do ranges of a txn", () => {
-  fc.assert(
+test("rangeInTurns() answers as range() does, and so do ranges of a txn", async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyRange, { minLength: 1, maxLength: 4 }),
       fc.nat(9),
@@ -203,8 +203,8 @@ function compareWrites(
   assert.deepEqual(got?.sort(), expected?.sort());
 }
 
-test("writeInTurns() does what txn() does, atomically", () => {
-  fc.assert(
+test("writeInTurns() does what txn() does, atomically", async () => {
+  await fc.assert(
     fc.property(
       anyTxn,
       fc.integer({ min: 1, max: 30 }),
@@ -328,8 +328,8 @@ test("a compaction right after a write in turns does not end the watchers that w
   assert.equal(compactAll(f), f.store.compactRevision);
 });
 
-test("ifSmall() either answers as without a limit, or changes nothing", () => {
-  fc.assert(
+test("ifSmall() either answers as without a limit, or changes nothing", async () => {
+  await fc.assert(
     fc.property(anyTxn, fc.constantFrom(1, 40, 400), (request, bytes) => {
       const plain = filled();
       const limited = filled(bytes);

@@ -78,8 +78,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ undo: fc.nat(900), tombstone: fc.boolean() }) },
 );
 
-test("KeyTree counts, visits and compacts like a list of all revisions", () => {
-  fc.assert(
+test("KeyTree counts, visits and compacts like a list of all revisions", async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 50, maxLength: 1500 }),
       fc.array(fc.tuple(fc.nat(900), fc.nat(900), fc.nat(1500)), { maxLength: 20 }),

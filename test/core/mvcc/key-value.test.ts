@@ -32,8 +32,8 @@ test("encodeTombstone() equals a KeyValue with only the key", () => {
   }
 });
 
-test("decodeKeyValue() gives back what encodeKeyValue() took", () => {
-  fc.assert(
+test("decodeKeyValue() gives back what encodeKeyValue() took", async () => {
+  await fc.assert(
     fc.property(
       someBytes,
       counter,
@@ -72,10 +72,10 @@ test("encodeEvent() carries type, value and previous value", () => {
   assert.equal(hex(encodeEvent(false, kv, kv)), `1205${hex(kv)}1a05${hex(kv)}`);
 });
 
-test("encodeRevisionKey() is etcd's 17 or 18 bytes, and decodes again", () => {
+test("encodeRevisionKey() is etcd's 17 or 18 bytes, and decodes again", async () => {
   assert.equal(hex(encodeRevisionKey(1, 2, false)), "00000000000000015f0000000000000002");
   assert.equal(hex(encodeRevisionKey(2 ** 40, 0, true)), "00000100000000005f000000000000000074");
-  fc.assert(
+  await fc.assert(
     fc.property(counter, fc.nat(), fc.boolean(), (main, sub, tombstone) => {
       const decoded = decodeRevisionKey(encodeRevisionKey(main, sub, tombstone));
       assert.deepEqual(decoded, { main, sub, tombstone });

@@ -268,8 +268,8 @@ function run(actions: readonly Action[]): void {
   );
 }
 
-test("KvStore answers like a list of all revisions, whatever is missing, compacted or restarted", () => {
-  fc.assert(fc.property(fc.array(action, { minLength: 20, maxLength: 120 }), run), {
+test("KvStore answers like a list of all revisions, whatever is missing, compacted or restarted", async () => {
+  await fc.assert(fc.property(fc.array(action, { minLength: 20, maxLength: 120 }), run), {
     numRuns: 300,
   });
 });

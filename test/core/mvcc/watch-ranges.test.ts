@@ -11,8 +11,8 @@ const watching = fc
     return { start, end: end === null || end <= start ? undefined : end, single };
   });
 
-test("WatchedRanges finds exactly the watchers whose range holds a key", () => {
-  fc.assert(
+test("WatchedRanges finds exactly the watchers whose range holds a key", async () => {
+  await fc.assert(
     fc.property(
       fc.array(watching, { maxLength: 60 }),
       fc.array(fc.nat(59), { maxLength: 40 }),

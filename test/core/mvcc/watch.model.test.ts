@@ -269,8 +269,8 @@ function run(actions: readonly Action[]): void {
   world.check();
 }
 
-test("every watcher gets exactly its events, whatever else happens", () => {
-  fc.assert(fc.property(fc.array(action, { minLength: 10, maxLength: 120 }), run), {
+test("every watcher gets exactly its events, whatever else happens", async () => {
+  await fc.assert(fc.property(fc.array(action, { minLength: 10, maxLength: 120 }), run), {
     numRuns: 500,
   });
 });

@@ -71,7 +71,11 @@ class Model {
   }
 }
 
-function check(rare: readonly string[], hasOld: boolean, atEnd?: (model: Model) => void): void {
+function check(
+  rare: readonly string[],
+  hasOld: boolean,
+  atEnd?: (model: Model) => void,
+): Promise<void> {
   const usual = ["publish", "commit", "apply"];
   const kinds = fc.constantFrom(...usual, ...usual, ...usual, "restart", "join", ...rare);
   const isOld = hasOld ? fc.boolean() : fc.constant(false);
@@ -97,7 +101,7 @@ function check(rare: readonly string[], hasOld: boolean, atEnd?: (model: Model) 
     }
     atEnd?.(model);
   });
-  fc.assert(property, { numRuns: 300 });
+  return fc.assert(property, { numRuns: 300 });
 }
 
 test("new members never change the ID", () =>

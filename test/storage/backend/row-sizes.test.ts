@@ -10,9 +10,9 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant("remove" as const), pick: fc.nat() }),
 );
 
-test("RowSizes answers as a map does, and forgets only the oldest rows beyond its limit", () => {
+test("RowSizes answers as a map does, and forgets only the oldest rows beyond its limit", async () => {
   const steps = fc.array(step, { maxLength: 300, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 2, max: 200 }), (all, rowsMax) => {
       const sizes = new RowSizes(rowsMax);
       const rows: RowId[] = [];

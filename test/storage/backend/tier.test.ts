@@ -9,7 +9,7 @@ const value = (main: number, sub: number, size: number): Uint8Array => {
   return new Uint8Array(Buffer.alloc(size + (main % 2) * 100, text).buffer, 0, size);
 };
 
-test("MemoryTier answers as a map does, whatever is put, removed and evicted", () => {
+test("MemoryTier answers as a map does, whatever is put, removed and evicted", async () => {
   const op = fc.oneof(
     fc.record({ kind: fc.constant("put"), size: fc.nat(3000), dirty: fc.boolean() }),
     fc.record({ kind: fc.constant("big"), size: fc.integer({ min: 70_000, max: 300_000 }) }),
@@ -19,7 +19,7 @@ test("MemoryTier answers as a map does, whatever is put, removed and evicted", (
     fc.record({ kind: fc.constant("evict") }),
     fc.record({ kind: fc.constant("evictStale") }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(op, { maxLength: 600 }), fc.nat(4), (ops, subs) => {
       const tier = new MemoryTier(600_000);
       const model = new Map<string, { main: number; sub: number; size: number; dirty: boolean }>();
@@ -176,9 +176,9 @@ for (const size of [256, 100_000]) {
 }
 
 for (const size of [256, 4096]) {
-  test(`MemoryTier holds current values of ${size} bytes and recent history under random overwrites`, () => {
+  test(`MemoryTier holds current values of ${size} bytes and recent history under random overwrites`, async () => {
     const keys = Math.floor((8 << 20) / size);
-    const picks = fc.sample(fc.noBias(fc.nat(keys - 1)), { seed: size, numRuns: 5 * keys });
+    const picks = await fc.sample(fc.noBias(fc.nat(keys - 1)), { seed: size, numRuns: 5 * keys });
     const tier = new MemoryTier(256 << 20);
     const current: number[] = [];
     const replaced: number[] = [];

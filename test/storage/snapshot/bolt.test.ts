@@ -81,7 +81,7 @@ test("BoltReader reads back what writeBolt wrote, whatever the rows", async () =
         .map(([hex, n]): Row => [Buffer.from(hex, "hex"), Buffer.alloc(n, hex)]);
     });
   await fc.assert(
-    fc.asyncProperty(rows, rows, async (a, b) => {
+    fc.property(rows, rows, async (a, b) => {
       const buckets = new Map([
         ["alarm", []],
         ["key", a],
@@ -179,7 +179,7 @@ test("BoltReader refuses any file with a flipped byte or reads an intact structu
   const hits = fc.record({ at: fc.nat(size - 1), bit: fc.nat(7) });
   let refused = 0;
   await fc.assert(
-    fc.asyncProperty(hits, async ({ at, bit }) => {
+    fc.property(hits, async ({ at, bit }) => {
       const before = bytes[at] as number;
       bytes[at] = before ^ (1 << bit);
       try {

@@ -59,8 +59,8 @@ function counted(rows: readonly KeyRow[], finished: number, scheduled: number): 
 
 const ops = fc.array(fc.record({ key: fc.nat(6), isDelete: fc.boolean() }), { maxLength: 60 });
 
-test("LivingKeys counts what etcdutl counts by name, whatever was compacted and how far", () => {
-  fc.assert(
+test("LivingKeys counts what etcdutl counts by name, whatever was compacted and how far", async () => {
+  await fc.assert(
     fc.property(ops, fc.nat(70), fc.nat(70), fc.nat(70), (list, a, b, c) => {
       const [first = 0, reached = 0, second = 0] = [a, b, c].sort((x, y) => x - y);
       const rows = history(list);

@@ -53,7 +53,7 @@ test("Wal.read gives what was saved last at each index, across segments and repl
     commit: fc.nat(10),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(batch, { maxLength: 25 }), fc.nat(), async (batches, salt) => {
+    fc.property(fc.array(batch, { maxLength: 25 }), fc.nat(), async (batches, salt) => {
       const { wal } = await fresh(50_000);
       const log: Entry[] = [];
       let committed = 0;

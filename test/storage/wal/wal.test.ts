@@ -566,7 +566,7 @@ test("Wal.open notices a segment that lost its end to zeros, by the next one's c
   bytes.fill(0, Math.floor(bytes.byteLength / 2) & ~7);
   let at = 0;
   // Zero from a frame boundary on, so that the segment looks valid but ends early.
-  for (let next = 0; next < bytes.byteLength; ) {
+  for (let next = 0; next < bytes.byteLength;) {
     const size = Buffer.from(bytes).readUInt32LE(next);
     const pad = ((bytes[next + 7] as number) & 0x80) === 0 ? 0 : (bytes[next + 7] as number) & 7;
     if (size === 0 || next + 8 + size + pad > bytes.byteLength / 2) break;
@@ -630,11 +630,11 @@ test("Wal brings back a prefix with all that was acknowledged, whatever a crash 
       { minLength: 1, maxLength: 25 },
     ),
     crashAfterTurns: fc.integer({ min: 0, max: 12 }),
-    keep: fc.infiniteStream(fc.boolean()),
+    keep: fc.iterator(fc.boolean(), { minLength: Number.POSITIVE_INFINITY }),
     rounds: fc.integer({ min: 1, max: 3 }),
   });
   await fc.assert(
-    fc.asyncProperty(scenario, async (s) => {
+    fc.property(scenario, async (s) => {
       const { disk, wal: first } = await fresh(s.segmentBytes);
       let wal = first;
       let saved: Entry[] = [];
@@ -662,8 +662,7 @@ test("Wal brings back a prefix with all that was acknowledged, whatever a crash 
         }
         for (let i = 0; i < s.crashAfterTurns; i++) await Promise.resolve();
         const acknowledged = durable;
-        const next = s.keep[Symbol.iterator]();
-        disk.crash(() => next.next().value as boolean);
+        disk.crash(() => s.keep.next().value as boolean);
         const again = await Wal.open(options(disk, s.segmentBytes), dir, newest);
         const from = again.contents.snapshot.index;
         const last = from + again.contents.entries.length;
