@@ -22,10 +22,8 @@ export function checkCurve(cert: X509Certificate, key: x509.SubjectPublicKeyInfo
 
 export function checkDistinguishedName(name: x509.Name): void {
   for (const { value } of [...name].flatMap((part) => [...part])) {
-    const { universalString, printableString = "", ia5String = "", anyValue } = value;
-    const isKnownType = anyValue
-      ? numeric.test(Buffer.from(anyValue).toString("hex"))
-      : universalString === undefined;
+    const { printableString = "", ia5String = "", anyValue } = value;
+    const isKnownType = !anyValue || numeric.test(Buffer.from(anyValue).toString("hex"));
     if (!isKnownType) throw new Error("unsupported string type in a name");
     if (!printable.test(printableString)) throw new Error("invalid PrintableString");
     if (!ascii.test(ia5String)) throw new Error("invalid IA5String");

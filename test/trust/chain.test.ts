@@ -12,7 +12,7 @@ import {
   verifyChain,
 } from "../../src/trust/index.ts";
 import { caseNamed } from "../compat/tls/drawn/cases.ts";
-import { type Certificate, encodeCertificate } from "../compat/tls/drawn/certificate.ts";
+import { type Certificate, encodeCertificate, ipAddress } from "../compat/tls/drawn/certificate.ts";
 import { keyBlock, pem, Setup } from "../compat/tls/drawn/setup.ts";
 
 const parsed = (cert: Certificate): X509Certificate => new X509Certificate(encodeCertificate(cert));
@@ -69,4 +69,11 @@ test("an address with a zone matches nothing", () => {
 
 test("no address is sent as a server name, even with a final dot", () => {
   assert.deepEqual(["127.0.0.1", "127.0.0.1.", "a.test."].map(serverNameOf), ["", "", "a.test"]);
+});
+
+test("an IPv4-mapped address in a certificate matches its IPv4 address, as before Go 1.27", () => {
+  const { leaf } = new Setup([]);
+  leaf.alternativeNames[0] = ipAddress("00000000000000000000ffff0a000001");
+  assert.ok(matchesHost(parsed(leaf), "10.0.0.1"));
+  assert.ok(!matchesHost(parsed(leaf), "10.0.0.2"));
 });

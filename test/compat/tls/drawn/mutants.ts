@@ -274,7 +274,7 @@ const edits: Record<string, Record<string, Edit>> = {
     },
     "takes any type of string": {
       find: "!isKnownType",
-      killedBy: afterNo("leaf: Universal subject"),
+      killedBy: afterNo("leaf: Numeric subject with a letter"),
     },
     "takes any NumericString": {
       find: "(3\\d|20)*$",

@@ -52,7 +52,8 @@ const ipHosts: Record<string, string[]> = {
     "127.0.0.1.",
     "localhost",
   ],
-  "00000000000000000000ffff7f000001": ["127.0.0.1", "::ffff:127.0.0.1"],
+  // Only Go before 1.27 takes it for 127.0.0.1, so test/trust/chain.test.ts has that case.
+  "00000000000000000000ffff7f000001": ["::ffff:127.0.0.1"],
   "00000000000000000000000000000001": ["::1", "[::1]", "0:0:0:0:0:0:0:1", "::2"],
 };
 
