@@ -134,8 +134,7 @@ test("a wrong secret, an unknown key and a missing bucket are told apart", async
   );
   await assert.rejects(
     attempt({}, { AWS_ACCESS_KEY_ID: "nobody" }),
-    // versitygw's word for InvalidAccessKeyId.
-    failsAs("AccessDenied", /XAdminUserNotFound/),
+    failsAs("AccessDenied", /InvalidAccessKeyId/),
   );
   await assert.rejects(
     attempt({ bucket: "elsewhere" }),
