@@ -112,3 +112,13 @@ export function putRandom(client: Client, key: string, bytes: number): Promise<n
     }
   });
 }
+
+async function gauge(member: Member, name: string): Promise<number> {
+  const page = await (await fetch(`${member.endpoint}/metrics`)).text();
+  return Number(new RegExp(`^${name} (.*)$`, "m").exec(page)?.[1]);
+}
+
+export const reservedBytes = (member: Member): Promise<number> =>
+  gauge(member, "quoin_disk_reserve_bytes");
+export const missingBytes = (member: Member): Promise<number> =>
+  gauge(member, "quoin_disk_reserve_missing_bytes");

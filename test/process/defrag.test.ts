@@ -11,6 +11,7 @@ import {
   freeBytes,
   membersOnDisks,
   putRandom,
+  reservedBytes,
   watchSpace,
 } from "../../rigs/members/small-disks.ts";
 import { obstacle as noSlowDisk, SlowDisk } from "../../rigs/slow-disk.ts";
@@ -164,6 +165,8 @@ async function onTightDisk(stack: AsyncDisposableStack) {
   await member.stop("SIGTERM", 60_000);
   await mergeRocksEngine(engineDir(member));
   await restart(member);
+  // The member takes it in the background, which changes the free space.
+  await until("the reserve", async () => (await reservedBytes(member)) > 0);
   const ballast = join(member.dataDir, "ballast");
   fs.writeFileSync(ballast, Buffer.alloc(freeBytes(member) - 12 * mib));
   await deleteAndCompact(member);

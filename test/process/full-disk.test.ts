@@ -8,7 +8,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { type FileSystem, obstacle } from "../../rigs/loop-disk.ts";
 import type { Member } from "../../rigs/members/member.ts";
-import { fillDisk, membersOnDisks, putRandom, watchSpace } from "../../rigs/members/small-disks.ts";
+import {
+  fillDisk,
+  membersOnDisks,
+  missingBytes,
+  putRandom,
+  reservedBytes,
+  watchSpace,
+} from "../../rigs/members/small-disks.ts";
 import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import type { LeaseId } from "../../src/core/types.ts";
@@ -54,16 +61,6 @@ test("on 100 MiB overwrites never fill the disk, and a member joins at the quota
   for (const member of members) assert.ok(member.running, member.logTail(3));
   t.diagnostic(`least free space: ${(leastFree() / mib).toFixed(1)} MiB`);
 });
-
-async function gauge(member: Member, name: string): Promise<number> {
-  const page = await (await fetch(`${member.endpoint}/metrics`)).text();
-  return Number(new RegExp(`^${name} (.*)$`, "m").exec(page)?.[1]);
-}
-
-const reservedBytes = (member: Member): Promise<number> =>
-  gauge(member, "quoin_disk_reserve_bytes");
-const missingBytes = (member: Member): Promise<number> =>
-  gauge(member, "quoin_disk_reserve_missing_bytes");
 
 /** With 512 MiB, a segment and a memtable have about 4 MiB, and the reserve four times that. */
 async function memberWithReserve(
