@@ -231,7 +231,7 @@ const edits: Record<string, Record<string, Edit>> = {
     },
     "takes malformed usages for none": {
       find: "cert.keyUsage === undefined",
-      killedBy: "leaf: a number among the extended usages",
+      killedBy: "leaf: an empty ID among the extended usages",
     },
     "takes an extension twice": {
       find: "seen.has(extnID)",

@@ -171,8 +171,8 @@ const usages: Changes = {
     "extendedKeyUsage",
     extendedKeyUsage("2.16.840.1.113730.4.1"),
   ),
-  "a number among the extended usages": extend("extendedKeyUsage", {
-    value: sequence(objectId(usageIds.server), integer("1")),
+  "an empty ID among the extended usages": extend("extendedKeyUsage", {
+    value: sequence(objectId(usageIds.server), item(0x06)),
   }),
   "for any usage": extend("extendedKeyUsage", extendedKeyUsage("2.5.29.37.0")),
   "empty extended key usage": extend("extendedKeyUsage", extendedKeyUsage()),
