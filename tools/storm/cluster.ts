@@ -47,7 +47,8 @@ export class Cluster implements AsyncDisposable {
   async clear(): Promise<number> {
     const { kv } = this.hosts[0]!.direct;
     // A repeated compaction would not wait for the first one, so one attempt gets all the time.
-    const timeoutMs = catchUpSeconds * 1000;
+    // After the abandoned ranges, the pauses between batches of 20 rows alone take 100 s.
+    const timeoutMs = 2 * catchUpSeconds * 1000;
     await this.waitFor("all keys to be deleted", () => kv.delete("", { prefix: true, timeoutMs }));
     const revision = await this.serving();
     const compact = (): Promise<unknown> => kv.compact(revision, { physical: true, timeoutMs });
