@@ -70,6 +70,12 @@ const withoutTimes = (body: string): string =>
     (_, ttl = 0) => `TTL ${Math.round(ttl / 10_000)}`,
   );
 
+/**
+ * etcd's releases are built with Go 1.26, which escapes the U+FFFD that replaces an invalid byte.
+ * The tests build etcd with Go 1.27, which writes its three bytes. No request has a U+FFFD of its own.
+ */
+const asReleased = (body: string): string => body.replaceAll("\xef\xbf\xbd", "\\ufffd");
+
 function comparable({ status, headers, body }: KeysResponse) {
   const fields = Object.entries(headers)
     .filter(([name]) => !/^(date|connection|content-length|transfer-encoding)$/.test(name))
@@ -82,7 +88,8 @@ function comparable({ status, headers, body }: KeysResponse) {
 
 function assertSame(request: KeysRequest, ours: KeysResponse, real: KeysResponse): void {
   const what = `${request.method} ${request.target} ${request.body?.slice(0, 200) ?? ""}`;
-  assert.deepEqual({ [what]: comparable(ours) }, { [what]: comparable(real) });
+  const expected = { ...real, body: asReleased(real.body) };
+  assert.deepEqual({ [what]: comparable(ours) }, { [what]: comparable(expected) });
 }
 
 /** Returns etcd's response. */
@@ -147,7 +154,7 @@ async function compareStream(pair: Pair, { path, real, ours }: Stream): Promise<
     [real, ours].every((s) => linesOf(s).at(-1)?.includes(mark)),
   );
   // etcd sends the deletion of the watched node twice.
-  const expected = [...new Set(linesOf(real))];
+  const expected = [...new Set(linesOf(real))].map(asReleased);
   assert.deepEqual(
     { [path]: linesOf(ours).map(withoutTimes) },
     { [path]: expected.map(withoutTimes) },
