@@ -84,7 +84,7 @@ test("paths are cleaned before all routes", { skip }, async () => {
 test("a redirect keeps escapes, and a browser cannot take it for another host", {
   skip,
 }, async () => {
-  assert.deepEqual(await answers(request("//a%20b")), ["307 /a%2520b", "307 /a%20b"]);
+  assert.deepEqual(await answers(request("//a%20b")), Array(2).fill("307 /a%20b"));
   assert.equal((await answers(request("//\\other.example")))[1], "307 /%5Cother.example");
 });
 
