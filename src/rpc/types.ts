@@ -189,6 +189,8 @@ export interface RpcServerOptions {
   readonly goAwayAfter?: readonly string[] | undefined;
   /** Set if the limits on calls and bytes hold for this server and others together. */
   readonly share?: Share | undefined;
+  /** While this is true, HTTP/2 connections pause. Call `readOn` when it may have become false. */
+  readonly isBehind?: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called at the end of every call, for latency histograms; leave out unless wanted. */

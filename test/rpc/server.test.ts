@@ -6,6 +6,7 @@ import http from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import * as grpc from "@grpc/grpc-js";
 import { until } from "../../rigs/until.ts";
 import {
@@ -380,19 +381,50 @@ test("listen() rejects when the port is taken", async (t: TestContext) => {
   await assert.rejects(again, { code: "EADDRINUSE" });
 });
 
-test("hold() stops reading from a connection until it is released", async (t) => {
-  const calls: UnaryCall[] = [];
-  const keep: Method = { kind: "unary", handle: (_, call) => void calls.push(call) };
-  const { server, port } = await start(t, { "/t/Keep": keep });
-  const client = new RawClient(t, port);
-  client.request(1, "/t/Keep", Buffer.alloc(0));
-  const { socket } = (await until("the first call", () => calls[0])).peer;
-  server.hold(true);
-  client.request(3, "/t/Keep", Buffer.alloc(0));
-  await until("the socket to pause", () => socket.isPaused());
-  client.request(5, "/t/Keep", Buffer.alloc(0));
-  await until("the request to wait in the socket", () => socket.readableLength > 0);
-  assert.ok(calls.length < 3);
-  server.hold(false);
-  await until("all calls", () => calls.length === 3);
+/** A server that can be behind, and clients that have each had one call. */
+async function startBehind(t: TestContext, count: number) {
+  const keep = held();
+  const state = { callsMax: count };
+  const isBehind = (): boolean => keep.calls.length >= state.callsMax;
+  const { server, port } = await start(t, { "/t/Keep": keep }, { isBehind });
+  const clients = [];
+  while (clients.length < count) {
+    const client = new RawClient(t, port);
+    client.request(1, "/t/Keep", Buffer.alloc(0));
+    const { socket } = (await until("the first call", () => keep.calls[clients.length])).peer;
+    clients.push({ client, socket });
+  }
+  return { server, clients, state, calls: keep.calls };
+}
+
+test("a server that is behind opens no call, and then serves its connections in turn", async (t) => {
+  const { server, clients, state, calls } = await startBehind(t, 2);
+  for (const { client, socket } of clients) {
+    client.request(3, "/t/Keep", Buffer.from("second"));
+    await until("the socket to pause", () => socket.isPaused());
+    const before = socket.readableLength;
+    client.request(5, "/t/Keep", Buffer.from("third"));
+    await until("another request to wait in the socket", () => socket.readableLength > before);
+  }
+  assert.equal(calls.length, 2);
+  while (calls.length < 6) {
+    state.callsMax = calls.length + 1;
+    server.readOn();
+    await until("another call", () => calls.length >= state.callsMax);
+  }
+  const order = calls.map(({ peer }) => clients.findIndex(({ socket }) => socket === peer.socket));
+  assert.deepEqual(order, [0, 1, 0, 1, 0, 1]);
+});
+
+test("a server that has caught up spreads its paused connections over turns", async (t) => {
+  const { server, clients, state, calls } = await startBehind(t, 40);
+  for (const { client, socket } of clients) {
+    client.request(3, "/t/Keep", Buffer.alloc(16_000));
+    await until("the socket to pause", () => socket.isPaused());
+  }
+  state.callsMax = Number.POSITIVE_INFINITY;
+  server.readOn();
+  await nextTurn();
+  assert.ok(calls.length > 40 && calls.length < 80, `${calls.length} calls`);
+  await until("all calls", () => calls.length === 80);
 });

@@ -48,8 +48,8 @@ class ThreadProgram {
           ),
       },
       onNote: (note) => void this.#obey(note as NoteToThread),
-      onTurn: (isFull) => {
-        this.#rpc.hold(isFull);
+      onTurn: () => {
+        this.#rpc.readOn();
         this.#rpc.rebalance();
       },
     });
@@ -63,6 +63,7 @@ class ThreadProgram {
       ...(settings.reportsFields ? { onFields } : {}),
       limits: { ...limits, streamQueueBytes: responseWindow(limits) },
       share: new Share(usage, row, limits),
+      isBehind: () => forwarder.link.isFull,
       goAwayAfter: settings.goAwayAfter,
       clock: this.#clock,
       logger: this.#logger,

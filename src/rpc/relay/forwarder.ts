@@ -57,8 +57,8 @@ interface ForwarderOptions extends LinkOptions {
   /** For the HTTP/1 requests that the main thread has not read. By default there is no limit. */
   readonly tunnelled?: { readonly bytesMax: number; onClosed(socket: Socket): void };
   onNote(note: unknown): void;
-  /** Runs around each turn of the link. While `isFull`, the thread should not read from clients. */
-  onTurn(isFull: boolean): void;
+  /** Runs around each turn of the link. Only a turn makes room in a full link. */
+  onTurn(): void;
 }
 
 /** A stream, a page or a tunnel. */
@@ -93,7 +93,7 @@ export class Forwarder {
     this.link = new Link(options, {
       yields: false,
       record: (kind, code, id, value, payload) => this.#record(kind, code, id, value, payload),
-      turn: () => options.onTurn(this.link.isFull),
+      turn: () => options.onTurn(),
     });
     const unary: Method = { kind: "unary", handle: (request, call) => this.#unary(request, call) };
     const open = (call: StreamCall): void => this.#open(call, undefined);
@@ -154,8 +154,6 @@ export class Forwarder {
     this.#calls.set(id, call);
     call.onCancel = (reason) => this.#cancelled(id, cancelReasons.indexOf(reason));
     this.link.send(Up.unary, this.#slotOf(call, undefined), id, this.#leftMs(call), request);
-    // Otherwise every connection could add its requests until the end of the turn.
-    if (this.link.waitingBytes > 0) this.#options.onTurn(this.link.isFull);
   }
 
   #open(call: StreamCall, page: PageRequest | undefined): void {

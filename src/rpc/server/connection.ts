@@ -62,13 +62,12 @@ interface ConnectionOwner {
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
   readonly goAwayAfter: readonly string[] | undefined;
-  readonly isHeld: boolean;
   readonly isAway: boolean;
   readonly greetsLate: boolean;
   bytesReceived: number;
   bytesSent: number;
   dirty(connection: Connection): void;
-  holdBack(socket: net.Socket): void;
+  holdsBack(connection: Connection): boolean;
   closed(connection: Connection): void;
   relieve(): void;
   makeRoom(connection: Connection): boolean;
@@ -154,10 +153,23 @@ export class Connection implements FrameTarget, CallOwner {
   /** Bytes from the socket. */
   receive(chunk: Buffer): void {
     if (this.dead) return;
+    const socket = this.#socket;
+    // A paused socket delivers a chunk only through `resume`.
+    if (!socket.isPaused() && this.server.holdsBack(this)) {
+      // Back in the socket, the chunk counts against what Node reads ahead.
+      socket.pause().unshift(chunk);
+      return;
+    }
     this.nowMs = this.server.clock.nowMs();
     this.#reader.push(chunk);
     this.#inbound.chunkEnded();
-    if (this.server.isHeld) this.server.holdBack(this.#socket);
+  }
+
+  /** Receives the chunk that the server has held back, and returns its length. */
+  resume(): number {
+    const chunk: Buffer | null = this.#socket.read();
+    this.#socket.resume();
+    return chunk?.length ?? 0;
   }
 
   /** Writes what is due; called by the server at the end of the turn. */

@@ -39,6 +39,8 @@ export interface SparedCalls {
 const shedPart = 16;
 /** An open stream with its handler. */
 const openCallBytes = 4096;
+/** How much paused connections may read in one turn. Their refusals pile up until its end. */
+const resumedBytesPerTurn = 256 * 1024;
 const shedLogIntervalMs = 10_000;
 
 /** A new server has no listeners. The options are not validated. */
@@ -64,8 +66,6 @@ export class RpcServer {
   /** Message bytes. Calls add to them. */
   bytesReceived = 0;
   bytesSent = 0;
-  /** See `hold`. */
-  isHeld = false;
   /** See `setAway`. */
   isAway = false;
   /** See `setGreetsLate`. */
@@ -82,7 +82,10 @@ export class RpcServer {
   /** When the warning about too many calls was last logged. */
   #shedLoggedMs = Number.NEGATIVE_INFINITY;
   readonly #share: Share | undefined;
-  readonly #heldBack = new Set<net.Socket>();
+  readonly #isBehind: (() => boolean) | undefined;
+  /** The connections that wait for `readOn`, oldest first. */
+  readonly #heldBack = new Set<Connection>();
+  #willReadOn = false;
   #dirty: Connection[] = [];
   #closing = false;
   /** Runs when the last connection is gone during a drain. */
@@ -109,6 +112,7 @@ export class RpcServer {
     this.goAwayAfter = options.goAwayAfter;
     this.#onHttp1 = options.onHttp1;
     this.#share = options.share;
+    this.#isBehind = options.isBehind;
   }
 
   /** Rejects with the system's error (EADDRINUSE, EACCES, ...). */
@@ -160,12 +164,20 @@ export class RpcServer {
     };
   }
 
-  /** While held, each HTTP/2 connection stops reading after its next chunk. */
-  hold(isHeld: boolean): void {
-    this.isHeld = isHeld;
-    if (isHeld || this.#heldBack.size === 0) return;
-    for (const socket of this.#heldBack) socket.resume();
-    this.#heldBack.clear();
+  /** Lets the paused connections go on in turn, for as long as `isBehind` allows. */
+  readOn(): void {
+    if (this.#willReadOn || this.#heldBack.size === 0 || this.#isBehind?.()) return;
+    this.#willReadOn = true;
+    this.clock.soon(() => {
+      let bytes = 0;
+      for (const connection of this.#heldBack) {
+        if (bytes >= resumedBytesPerTurn || this.#isBehind?.()) break;
+        this.#heldBack.delete(connection);
+        bytes += connection.resume();
+      }
+      this.#willReadOn = false;
+      this.readOn();
+    });
   }
 
   /** Learns what the other servers leave of the shared limits, and gives up what exceeds that. */
@@ -287,12 +299,18 @@ export class RpcServer {
     this.#dirty.push(connection);
   }
 
-  holdBack(socket: net.Socket): void {
-    socket.pause();
-    this.#heldBack.add(socket);
+  /**
+   * Returns true if the connection must wait for `readOn`. Its chunk waits unparsed, because one chunk
+   * can open thousands of calls, which take many times its size.
+   */
+  holdsBack(connection: Connection): boolean {
+    if (this.#heldBack.size === 0 && !this.#isBehind?.()) return false;
+    this.#heldBack.add(connection);
+    return true;
   }
 
   closed(connection: Connection): void {
+    this.#heldBack.delete(connection);
     this.#connections.delete(connection);
     if (this.#connections.size === 0) this.#onEmpty?.();
   }
