@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import * as grpc from "@grpc/grpc-js";
 import { until } from "../../rigs/until.ts";
+import { FrameType } from "../../src/rpc/http2/wire.ts";
 import {
   type CancelReason,
   type Method,
@@ -16,7 +17,15 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../src/rpc/index.ts";
-import { grpcClient, RawClient, start } from "./fixture.ts";
+import {
+  frame,
+  grpcClient,
+  grpcMessage,
+  headerBlock,
+  RawClient,
+  requestFields,
+  start,
+} from "./fixture.ts";
 
 const echo: Method = { kind: "unary", handle: (request, call) => call.respond(request) };
 
@@ -328,6 +337,26 @@ test("drain() lets running calls end, refuses new ones and then closes", async (
   assert.equal(String(await answer), "last");
   await drained;
   await assert.rejects(client.unary("/t.T/Held", Buffer.alloc(1)), failsWith(14, /./));
+});
+
+test("frames of calls that crossed the last GOAWAY do not end the accepted calls", async (t) => {
+  const { server, port } = await start(t, { "/t.T/Echo": echo });
+  const client = new RawClient(t, port);
+  const body = grpcMessage(Buffer.from("accepted"));
+  const { data, headers, rstStream, goAway, windowUpdate } = FrameType;
+  client.send(frame(headers, 4, 1, headerBlock(requestFields("/t.T/Echo"))));
+  await until("the call", () => server.stats().activeCalls === 1);
+  server.goAway();
+  await client.find("the last GOAWAY", (f) => f.type === goAway && f.payload.readUInt32BE(0) === 1);
+  client.request(3, "/t.T/Echo", Buffer.from("late"));
+  const word = Buffer.of(0, 0, 0, 8);
+  client.send(
+    frame(windowUpdate, 0, 3, word),
+    frame(rstStream, 0, 3, word),
+    frame(data, 1, 1, body),
+  );
+  await until("the connection to close", () => client.closed);
+  assert.deepEqual([client.data(1), client.dataBytes(3)], [body, 0]);
 });
 
 test("drain() cuts what does not end in time", async (t) => {

@@ -89,7 +89,7 @@ export class DataFrames {
   #stray(id: number, size: number): boolean {
     switch (this.#connection.streams.state(id)) {
       case "idle":
-        return this.#faults.protocol("DATA on an idle stream");
+        return this.#faults.idleStream("DATA");
       case "reset":
         return this.#faults.nuisance(size < largeFrameBytes ? 1 : 1 / framesUnderWay);
       default:

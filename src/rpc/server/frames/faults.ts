@@ -36,6 +36,14 @@ export class Faults {
     return this.fatal(ErrorCode.frameSizeError, `${frame} of a wrong size`);
   }
 
+  /**
+   * A frame on a stream that is not known yet. After the last GOAWAY it is ignored, as was the
+   * stream's HEADERS, which the client may have sent before it saw that GOAWAY (RFC 9113 section 6.8).
+   */
+  idleStream(frame: string): boolean {
+    return this.#connection.refusing || this.protocol(`${frame} on an idle stream`);
+  }
+
   /** Ends a stream with RST_STREAM. */
   reset(id: number, code: ErrorCode): boolean {
     this.#connection.resetStream(id, code);

@@ -124,9 +124,7 @@ export class Inbound {
 
   #rstStream(id: number, size: number): boolean {
     if (size !== 4) return this.#faults.size("RST_STREAM");
-    if (id === 0 || this.#isIdle(id)) {
-      return this.#faults.protocol("RST_STREAM on an idle stream");
-    }
+    if (id === 0 || this.#isIdle(id)) return this.#faults.idleStream("RST_STREAM");
     const call = this.#connection.streams.get(id);
     if (call === undefined) {
       this.#connection.streams.resetByClient(id);
@@ -227,7 +225,7 @@ export class Inbound {
       if (bytes === 0) return this.#faults.protocol("WINDOW_UPDATE of 0");
       return this.#connection.openWindow(bytes) || this.#windowTooLarge("the connection's window");
     }
-    if (this.#isIdle(id)) return this.#faults.protocol("WINDOW_UPDATE on an idle stream");
+    if (this.#isIdle(id)) return this.#faults.idleStream("WINDOW_UPDATE");
     if (streams.get(id) === undefined) return true;
     if (bytes === 0) return this.#faults.reset(id, ErrorCode.protocolError);
     if (this.#connection.openStreamWindow(id, bytes, maxWindowBytes)) return true;
