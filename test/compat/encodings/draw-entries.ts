@@ -53,13 +53,23 @@ export class Entries {
     ].map(asRoot);
   }
 
-  /** The next requests. They leave no alarm and no downgrade behind. */
+  /** The next requests. They leave no alarm behind. */
   next(scene: Scene): Drawn[] {
     const kind = this.#random.below(20);
     if (kind === 0) return this.#underAlarm(scene);
-    // etcd 3.5 logs a downgrade, but never answers the call.
-    if (kind === 1 && scene.version !== "3.5") return this.#downgrade(scene);
     return [kind <= 11 ? this.#ofAuth() : this.#ofData(scene)];
+  }
+
+  /**
+   * Enables and cancels downgrades. Do not mix them with `next`: if etcd's periodic check finds one
+   * enabled, etcd scans its log, and panics at an enum that it does not know.
+   */
+  downgrades(version: string): Drawn[] {
+    const lower = `3.${Number(version.slice(2)) - 1}`;
+    return [lower, `${lower}.0`, `${lower}.9-\udcfc`, version, ""].flatMap((target) => [
+      asRoot(this.#drawn("Maintenance/Downgrade", 1n, target)),
+      asRoot(this.#drawn("Maintenance/Downgrade", 2n)),
+    ]);
   }
 
   addLearner(peerUrls: readonly string[]): Drawn {
@@ -178,13 +188,6 @@ export class Entries {
       asRoot(this.#drawn("Maintenance/Alarm", action, member, alarm));
     const writes = [this.#ofData(scene), this.#ofData(scene), this.#ofData(scene)];
     return [act(1n), act(0n), ...(isOld ? writes.map(asRoot) : writes), act(2n)];
-  }
-
-  #downgrade({ version }: Scene): Drawn[] {
-    const lower = `3.${Number(version.slice(2)) - 1}`;
-    const target = this.#pick([lower, `${lower}.0`, `${lower}.9-\udcfc`, version, ""]);
-    const enable = this.#drawn("Maintenance/Downgrade", 1n, target);
-    return [enable, asRoot(this.#drawn("Maintenance/Downgrade", 2n))];
   }
 
   #enum(count: number): bigint {

@@ -74,6 +74,20 @@ for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36",
     assert.equal((await cluster.at(pair.ours, (c) => c.kv.get("deep/1001"))).count, 1);
     await same(stateOf, pair, "the txn");
   });
+
+  // etcd 3.5 logs a downgrade, but never answers the call.
+  if (version === "3.5") continue;
+  test(`Quoin applies the downgrades of etcd ${version} (seed ${seed})`, { skip }, async (t) => {
+    const { cluster, pair, session } = await formPair(t, tool);
+    await cluster.enableAuth();
+    const codes: number[] = [];
+    for (const drawn of new Entries(seed).downgrades(version)) {
+      codes.push((await callAs(session, drawn)).code);
+    }
+    assert.ok(codes.includes(0), `etcd answered ${codes}`);
+    await cluster.at(pair.theirs, (c) => c.kv.put("compared", ""));
+    await same(stateOf, pair, "the downgrades");
+  });
 }
 
 test("etcd's checkpoint of a lease is applied", { skip }, async (t) => {
