@@ -84,7 +84,8 @@ for (const [version, tool] of Object.entries({ "3.5": "etcd35", "3.6": "etcd36",
     for (const drawn of new Entries(seed).downgrades(version)) {
       codes.push((await callAs(session, drawn)).code);
     }
-    assert.ok(codes.includes(0), `etcd answered ${codes}`);
+    // etcd answers OK to every cancellation, so only the first request shows that a downgrade began.
+    assert.equal(codes[0], 0, `etcd answered ${codes}`);
     await cluster.at(pair.theirs, (c) => c.kv.put("compared", ""));
     await same(stateOf, pair, "the downgrades");
   });
