@@ -428,21 +428,29 @@ async function startBehind(t: TestContext, count: number) {
 
 test("a server that is behind opens no call, and then serves its connections in turn", async (t) => {
   const { server, clients, state, calls } = await startBehind(t, 2);
-  for (const { client, socket } of clients) {
-    client.request(3, "/t/Keep", Buffer.from("second"));
-    await until("the socket to pause", () => socket.isPaused());
+  const sendPacket = async (index: number, id: number): Promise<void> => {
+    const { client, socket } = clients[index]!;
     const before = socket.readableLength;
-    client.request(5, "/t/Keep", Buffer.from("third"));
-    await until("another request to wait in the socket", () => socket.readableLength > before);
-  }
-  assert.equal(calls.length, 2);
-  while (calls.length < 6) {
-    state.callsMax = calls.length + 1;
+    client.request(id, "/t/Keep", Buffer.from("small"));
+    await until("the request to wait in the socket", () => socket.readableLength > before);
+  };
+  /** Returns the clients whose calls one connection's turn has opened. */
+  const turn = async (): Promise<number[]> => {
+    const before = calls.length;
+    state.callsMax = before + 1;
     server.readOn();
-    await until("another call", () => calls.length >= state.callsMax);
-  }
-  const order = calls.map(({ peer }) => clients.findIndex(({ socket }) => socket === peer.socket));
-  assert.deepEqual(order, [0, 1, 0, 1, 0, 1]);
+    await until("another call", () => calls.length > before);
+    return calls
+      .slice(before)
+      .map(({ peer }) => clients.findIndex(({ socket }) => socket === peer.socket));
+  };
+  for (const id of [3, 5, 7]) await sendPacket(0, id);
+  await sendPacket(1, 3);
+  assert.equal(calls.length, 2);
+  assert.deepEqual(await turn(), [0, 0, 0], "a turn takes all small packets that wait");
+  await sendPacket(0, 9);
+  assert.deepEqual(await turn(), [1]);
+  assert.deepEqual(await turn(), [0]);
 });
 
 test("a server that has caught up spreads its paused connections over turns", async (t) => {

@@ -30,6 +30,8 @@ import type { TimerWheel } from "./timer-wheel.ts";
 
 /** Limit on control frames queued for a client that does not read. */
 const maxControlBytes = 256 * 1024;
+/** What a paused connection may read in its turn. A larger read would raise Node's high-water mark. */
+const resumedBytesMax = 64 * 1024;
 /** How long a client may take to read our GOAWAY and close. */
 const lingerMs = 1000;
 /** After a drain begins, new calls are accepted this long, or until the client answers our PING. */
@@ -165,9 +167,11 @@ export class Connection implements FrameTarget, CallOwner {
     this.#inbound.chunkEnded();
   }
 
-  /** Receives the chunk that the server has held back, and returns its length. */
+  /** Receives the bytes that the server has held back, and returns their number. */
   resume(): number {
-    const chunk: Buffer | null = this.#socket.read();
+    // Without a size, Node returns one packet, and a client with small requests would fall behind.
+    const bytes = Math.min(this.#socket.readableLength, resumedBytesMax);
+    const chunk: Buffer | null = this.#socket.read(bytes);
     this.#socket.resume();
     return chunk?.length ?? 0;
   }
