@@ -9,7 +9,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import * as grpc from "@grpc/grpc-js";
 import { until } from "../../rigs/until.ts";
-import { FrameType } from "../../src/rpc/http2/wire.ts";
+import { ErrorCode, FrameType } from "../../src/rpc/http2/wire.ts";
 import {
   type CancelReason,
   type Method,
@@ -339,24 +339,48 @@ test("drain() lets running calls end, refuses new ones and then closes", async (
   await assert.rejects(client.unary("/t.T/Held", Buffer.alloc(1)), failsWith(14, /./));
 });
 
-test("frames of calls that crossed the last GOAWAY do not end the accepted calls", async (t) => {
+/** A client that has got the last GOAWAY while its call on stream 1 is open. */
+async function sentAway(t: TestContext): Promise<RawClient> {
   const { server, port } = await start(t, { "/t.T/Echo": echo });
   const client = new RawClient(t, port);
-  const body = grpcMessage(Buffer.from("accepted"));
-  const { data, headers, rstStream, goAway, windowUpdate } = FrameType;
+  const { headers, goAway } = FrameType;
   client.send(frame(headers, 4, 1, headerBlock(requestFields("/t.T/Echo"))));
   await until("the call", () => server.stats().activeCalls === 1);
   server.goAway();
   await client.find("the last GOAWAY", (f) => f.type === goAway && f.payload.readUInt32BE(0) === 1);
+  return client;
+}
+
+test("frames of calls that crossed the last GOAWAY do not end the accepted calls", async (t) => {
+  const client = await sentAway(t);
+  const body = grpcMessage(Buffer.from("accepted"));
+  const { data, headers, rstStream, windowUpdate } = FrameType;
   client.request(3, "/t.T/Echo", Buffer.from("late"));
+  const trailers = headerBlock([["checksum", "1"]]);
   const word = Buffer.of(0, 0, 0, 8);
   client.send(
+    frame(headers, 4, 5, headerBlock(requestFields("/t.T/Echo"))),
+    frame(headers, 5, 5, trailers),
+    frame(headers, 5, 3, trailers),
     frame(windowUpdate, 0, 3, word),
     frame(rstStream, 0, 3, word),
     frame(data, 1, 1, body),
   );
   await until("the connection to close", () => client.closed);
   assert.deepEqual([client.data(1), client.dataBytes(3)], [body, 0]);
+});
+
+test("a flood or a reset of stream 0 still ends a connection after the last GOAWAY", async (t) => {
+  const { data, rstStream, goAway } = FrameType;
+  const flood = Buffer.concat(Array.from({ length: 200_000 }, () => frame(data, 0, 3, "")));
+  for (const [bytes, code] of [
+    [flood, ErrorCode.enhanceYourCalm],
+    [frame(rstStream, 0, 0, Buffer.alloc(4)), ErrorCode.protocolError],
+  ] as const) {
+    const client = await sentAway(t);
+    client.send(bytes);
+    await client.find("the error", (f) => f.type === goAway && f.payload.readUInt32BE(4) === code);
+  }
 });
 
 test("drain() cuts what does not end in time", async (t) => {

@@ -13,6 +13,8 @@ import type { FrameTarget } from "./frame-target.ts";
  */
 const nuisanceBurst = 5000;
 const nuisancePerSecond = 500;
+/** A busy client can have thousands of calls under way when the last GOAWAY reaches it. */
+const crossedFrameWeight = 1 / 16;
 
 export class Faults {
   readonly #connection: FrameTarget;
@@ -41,7 +43,8 @@ export class Faults {
    * stream's HEADERS, which the client may have sent before it saw that GOAWAY (RFC 9113 section 6.8).
    */
   idleStream(frame: string): boolean {
-    return this.#connection.refusing || this.protocol(`${frame} on an idle stream`);
+    if (this.#connection.refusing) return this.nuisance(crossedFrameWeight);
+    return this.protocol(`${frame} on an idle stream`);
   }
 
   /** Ends a stream with RST_STREAM. */

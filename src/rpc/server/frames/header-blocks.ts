@@ -165,6 +165,8 @@ export class HeaderBlocks {
 
   /** Ends a stream before it became a call. */
   #refuse(id: number, code: ErrorCode): boolean {
+    // The last GOAWAY has named `lastId`, which must not rise after it.
+    if (this.#connection.refusing) return this.#faults.idleStream("HEADERS");
     this.#connection.streams.lastId = id;
     this.#connection.streams.close(id, true);
     return this.#faults.reset(id, code);

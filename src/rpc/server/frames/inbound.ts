@@ -124,7 +124,8 @@ export class Inbound {
 
   #rstStream(id: number, size: number): boolean {
     if (size !== 4) return this.#faults.size("RST_STREAM");
-    if (id === 0 || this.#isIdle(id)) return this.#faults.idleStream("RST_STREAM");
+    if (id === 0) return this.#faults.protocol("RST_STREAM on stream 0");
+    if (this.#isIdle(id)) return this.#faults.idleStream("RST_STREAM");
     const call = this.#connection.streams.get(id);
     if (call === undefined) {
       this.#connection.streams.resetByClient(id);
