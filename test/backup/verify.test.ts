@@ -183,8 +183,9 @@ test("the report names the newest five damaged backups", async () => {
   const destination = new MemoryDestination();
   const keys = [1, 2, 3, 4, 5, 6, 7].map((day) => storeSound(destination, day * dayMs).key);
   for (const key of keys) damage(destination, key);
-  const { checked } = await verifyAll({ cluster }, jobOn(destination), checksum);
+  const { checked, message } = await verifyAll({ cluster }, jobOn(destination), checksum);
   assert.deepEqual(checked, { passed: 0, damaged: 7, damagedKeys: keys.slice(2).reverse() });
+  assert.ok(message.includes(`The newest damaged one is ${keys.at(-1)}.`), message);
 });
 
 test("an older release withdraws an earlier pass by writing the manifest again", async () => {

@@ -109,7 +109,9 @@ export async function verifyAll(
   const problem = damaged[0]?.error ?? skipped[0];
   if (problem === undefined) return { outcome: "Succeeded", message: summary, ...figures };
   const reason = damaged.length > 0 ? "HashMismatch" : problem.code;
-  return { outcome: "Failed", reason, message: `${summary} ${problem.message}`, ...figures };
+  const which = damaged[0] === undefined ? "" : ` The newest damaged one is ${damaged[0].key}.`;
+  const message = `${summary}${which} ${problem.message}`;
+  return { outcome: "Failed", reason, message, ...figures };
 }
 
 function checkedMs(backup: BackupWithManifest): number {

@@ -65,6 +65,7 @@ test("changes without a known user limit how far an undo goes back", async () =>
   await refused(undo("a/", 3, ""), "--by is empty", 128);
   await refused("quoin undo a/k --by=alice", "--by needs --to", 128);
   await refused("quoin undo a/k --by=alice --to=3", "--by needs the archive");
+  await refused("quoin undo a/k --to=backup:newest", "storage by --storage=URL");
   const { summary } = await site.json(undo("a/", 3));
   assert.deepEqual(await site.values("a/"), { "a/k": "anonymous", "a/l": "odd" });
   await site.run(`${summary.undoCommand} --password=pw`);

@@ -49,6 +49,7 @@ interface OwnClock extends ClusterIds, OwnHistories {
   readonly clock: ArchiveClock;
 }
 
+const noStorage = "no destination; name the backups' storage by --storage=URL";
 const progressEveryMs = 500;
 /** V8 alone lets over 64 MB of dead buffers pile up, so garbage is collected after this many bytes of rows. */
 const garbageBytesMax = 4 << 20;
@@ -243,6 +244,8 @@ export class LocalStorage implements Disposable {
     const logger = createLogger({ level: "warn", write });
     const keys = await this.#keys();
     const given = givenDestination(flags, env);
+    // These commands take keys as arguments, so the advice must name the flag.
+    if (given.size === 0) throw new BackupError("InvalidConfig", noStorage);
     const options = destinationFrom(given);
     this.#warnings.push(
       ...checkEmpty(new FlagValues(given), { kind: "past", destination: options }),
