@@ -52,7 +52,7 @@ const goodTls = {
 export async function startTarget({ needs, port: kind, limitMiB }: Setting): Promise<Target> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(mkdtempDisposableSync(join(tmpdir(), "quoin-strangers-"))).path;
-  const group = limitMiB === undefined ? undefined : stack.use(new MemoryGroup(limitMiB << 20));
+  const group = limitMiB === undefined ? undefined : stack.use(new MemoryGroup(limitMiB * 2 ** 20));
   const [client = 0, peer = 0, metrics = 0, proxy = 0] = await freePorts(4);
   const isSecure = needs === "certificate";
   const url = (port: number): string => `${isSecure ? "https" : "http"}://127.0.0.1:${port}`;
