@@ -133,7 +133,7 @@ ENV UV_THREADPOOL_SIZE=32 NODE_COMPILE_CACHE=/quoin/cache \
 LABEL org.opencontainers.image.title=Quoin \
       org.opencontainers.image.description="An etcd-compatible store, its tools and its Kubernetes operator" \
       org.opencontainers.image.licenses=Apache-2.0 \
-      org.opencontainers.image.version=0.16.0
+      org.opencontainers.image.version=0.17.0
 USER 65532:65532
 EXPOSE 2379 2380 2381
 ENTRYPOINT ["/usr/local/bin/quoin"]

@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 spec:
   maxUnavailable: 1
   # An operator that never becomes ready must not stop a drain.
@@ -37,7 +37,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 
 ---
 # Source: quoin/templates/crds.yaml
@@ -5783,7 +5783,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 rules:
   # The operator's permissions. templates/rbac.yaml puts them into a ClusterRole, or into a Role in each
   # watched namespace. Run `bash manifests/build.sh` after a change. Secrets are read by
@@ -5883,7 +5883,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -5900,7 +5900,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [quoin.dev]
@@ -5916,7 +5916,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quoin-operator}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -5931,7 +5931,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5951,7 +5951,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quoin-operator-leader}
 subjects:
   - {kind: ServiceAccount, name: quoin-operator, namespace: quoin-system}
@@ -5966,7 +5966,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 spec:
   selector:
     app.kubernetes.io/name: quoin-operator
@@ -5984,7 +5984,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quoin-operator
     app.kubernetes.io/instance: quoin
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
 spec:
   replicas: 2
   selector:

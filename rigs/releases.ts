@@ -6,6 +6,7 @@ export const releases = [
   "e81e13d3",
   "ae645547",
   "b97a5628",
+  "4fc6df1b",
 ] as const;
 
 /** It writes format 1 of everything (docs/versions.md#stored-formats). */

@@ -14,7 +14,7 @@ metadata:
   name: orders
 spec:
   replicas: 3
-  version: 0.16.0
+  version: 0.17.0
   # These are the default modes. docs/tls.md describes the others, and docs/tls-switch.md how to switch.
   tls:
     client:
