@@ -22,7 +22,12 @@ interface AcceptOptions extends Pick<TLSSocketOptions, "secureContext" | "ALPNCa
  * connection after OpenSSL's no, or sends no alert to a client without a certificate.
  */
 interface SocketInternals {
-  readonly ssl: { verifyError(): Error | null; hasPeerCertificate(): boolean };
+  readonly ssl: {
+    verifyError(): Error | null;
+    hasPeerCertificate(): boolean;
+    /** Gets all of OpenSSL's queued errors, one a line, and destroys the socket. */
+    onerror(error: Error): void;
+  };
   secureConnecting: boolean;
   /** Lets the errors of TLS reach the socket's `error` event. */
   _releaseControl(): void;
@@ -46,12 +51,26 @@ export function acceptTls(
     rejectUnauthorized: requestCert && alertsWithoutCertificate,
   }) as TLSSocket & SocketInternals;
   socket._releaseControl();
+  if (requestCert) ignoreLeftoverErrors(socket.ssl);
   return socket.once("secure", () => {
     socket.secureConnecting = false;
     const problem = authorities && clientProblem(socket, authorities, refusal);
     socket.authorized = requestCert && problem === undefined;
     onVerdict(problem);
   });
+}
+
+/**
+ * OpenSSL's check of a client's chain can leave errors in its queue, such as a wrong signature. If the
+ * rest of the handshake has not arrived yet, Node takes them for a failure of the connection.
+ * A real failure also queues an error of the TLS layer, and OpenSSL then continues no handshake.
+ */
+function ignoreLeftoverErrors(ssl: SocketInternals["ssl"]): void {
+  const fail = ssl.onerror;
+  ssl.onerror = (error) => {
+    const isLeftover = "library" in error && !error.message.includes(":SSL routines:");
+    if (!isLeftover) fail.call(ssl, error);
+  };
 }
 
 function clientProblem(

@@ -1,8 +1,8 @@
-// Clients that must neither get in nor harm the server.
+// Clients that must neither get in nor harm the server, and those that only the second check admits.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +13,7 @@ import { Authorities, acceptTls } from "../../src/trust/index.ts";
 import { caseNamed } from "../compat/tls/drawn/cases.ts";
 import { encodeCertificate } from "../compat/tls/drawn/certificate.ts";
 import { keyBlock, pem, Setup } from "../compat/tls/drawn/setup.ts";
+import { relayByRecords } from "../tls/records.ts";
 import { Rig } from "../tls/rig.ts";
 
 const ca = authority("ca");
@@ -53,3 +54,39 @@ test("a client without a certificate does not get in by resuming its session", a
   assert.match(await ask(), /resumed false.*didn't provide a certificate/);
   assert.match(await ask(), /resumed true.*didn't provide a certificate/);
 });
+
+for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+  test(`of two CAs with one name both count, with ${maxVersion} record by record`, async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-accept-"));
+    const path = join(folder.path, "server");
+    const relayPath = join(folder.path, "relay");
+    await using _relay = await relayByRecords(relayPath, path);
+
+    const verdictOn = async (setup: Setup): Promise<string> => {
+      // Without a key's ID, OpenSSL tries only the first CA of that name.
+      setup.leaf.extensions.authorityKeyId = undefined;
+      const { holder, verifier } = setup.write(folder.path);
+      const trusted = readFileSync(verifier.trustedCaFile, "utf8");
+      const options = {
+        secureContext: tls.createSecureContext({ ...leaf(ca), ca: trusted }),
+        authorities: new Authorities(() => [trusted]),
+        alertsWithoutCertificate: true,
+      };
+      await using server = createServer((connection) => {
+        const socket = acceptTls(connection, options, (problem) =>
+          socket.end(problem?.message ?? "served"),
+        );
+        socket.on("error", () => undefined).resume();
+      });
+      await once(server.listen(path), "listening");
+      const identity = { cert: readFileSync(holder.certFile!), key: readFileSync(holder.keyFile!) };
+      const settings = { path: relayPath, rejectUnauthorized: false, maxVersion };
+      return (await tls.connect({ ...settings, ...identity }).toArray()).join("");
+    };
+
+    const stranger = new Setup(caseNamed("only the root's namesake trusted"));
+    assert.match(await verdictOn(stranger), /unknown authority/);
+    stranger.trusted.push(stranger.root);
+    assert.equal(await verdictOn(stranger), "served");
+  });
+}

@@ -51,7 +51,7 @@ export function drawCase(seed: number): Case {
 
 /**
  * OpenSSL accepts a trusted leaf although a presented extension is malformed, but leaves an error behind.
- * That ends some of the connections, in the release too, so such a case has no fixed answer.
+ * That ends some of the release's connections, so the release has no fixed answer for such a case.
  */
 function withoutRace(drawn: Case): Case {
   if (!drawn.some(({ name }) => /^leaf.* trusted$/.test(name))) return drawn;

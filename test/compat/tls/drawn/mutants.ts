@@ -38,6 +38,11 @@ const edits: Record<string, Record<string, Edit>> = {
       find: "!socket.ssl.hasPeerCertificate()",
       killedBy: "test/trust/accept.test.ts",
     },
+    "fails for a leftover error": {
+      find: "if (!isLeftover)",
+      put: "",
+      killedBy: "test/trust/accept.test.ts",
+    },
     "takes a server's usage": {
       find: '"client", Date.now()',
       put: '"server", Date.now()',
