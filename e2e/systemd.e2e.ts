@@ -32,7 +32,9 @@ ProtectProc=invisible
 ProtectSystem=strict
 RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
 RestrictNamespaces=yes
-SystemCallFilter=@system-service`;
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallFilter=~@privileged @resources`;
 
 before(() => execute([process.execPath, "tools/release/tarball-cli.ts", downloads.path]));
 
@@ -220,12 +222,33 @@ describe("three members under systemd", () => {
   });
 
   test("a member serves under systemd's usual sandboxing", async () => {
-    await override(m2, "quoin", sandboxing);
-    await m2.run("systemctl restart quoin");
+    const shortLog = "Environment=ETCD_SNAPSHOT_COUNT=10 ETCD_SNAPSHOT_CATCHUP_ENTRIES=1";
+    for (const machine of machines) {
+      await override(machine, "quoin", `${sandboxing}\n${shortLog}`);
+      await machine.run("systemctl restart quoin");
+    }
     const pid = await m2.property("quoin", "MainPID");
     assert.match(await m2.run(`cat /proc/${pid}/status`), /^Seccomp:\s+2$/m);
     await etcdctl("put sandbox served");
     assert.equal(await valueOn(m2, "sandbox"), "served");
+  });
+
+  test("a sandboxed member catches up by a snapshot", async () => {
+    await m2.run("systemctl stop quoin");
+    await m1.run(`${variables}ETCDCTL_ENDPOINTS=https://${m1.address}:2379
+      for n in {1..50}; do etcdctl put missed $n; done`);
+    await m2.run("systemctl start quoin");
+    assert.equal(await valueOn(m2, "missed"), "50");
+    assert.match(await m2.log("quoin"), /"applied snapshot"/);
+    assert.equal(await m2.property("quoin", "NRestarts"), "0");
+  });
+
+  test("a sandboxed backup reads what a verification by root has left", async () => {
+    await m1.run("quoin backup verify /var/lib/quoin-backups --verify=Restore");
+    assert.equal(await m1.run("find /var/lib/quoin-backups ! -user quoin"), "");
+    await override(m1, "quoin-backup", sandboxing);
+    await m1.run("systemctl start quoin-backup");
+    assert.equal((await backups()).at(-1)?.state, "Verified");
   });
 
   test("a TasksMax that is too low is named in one line of the journal", async () => {

@@ -519,6 +519,15 @@ test("sizes of files and functions", (t) => {
   }
 });
 
+// They call fchown. systemd kills a unit with SystemCallFilter=~@privileged for that.
+test("no source uses Node's functions that copy files", () => {
+  const copying = sources.filter(({ code }) => /\b(copyFile|cp)(Sync)?\(/.test(code));
+  assert.deepStrictEqual(
+    copying.map(({ file }) => file),
+    [],
+  );
+});
+
 /** Functions and methods by their indentation, which the formatter guarantees. */
 function* functionsIn(lines: string[]): Generator<{ name: string; length: number }> {
   const start =

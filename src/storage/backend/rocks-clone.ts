@@ -1,11 +1,11 @@
 // Clones a RocksDB folder, using hard links where possible.
 
-import { constants } from "node:fs";
-import { copyFile, link, mkdir, open, readdir } from "node:fs/promises";
+import { link, mkdir, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 
 /** Files that RocksDB writes once and never changes: two folders may share them. */
 const writtenOnce = /\.(sst|blob)$/;
+const chunkBytes = 1 << 20;
 
 /**
  * Clones the closed engine `from` into `to`, which must not exist. Data files are hard-linked if
@@ -19,10 +19,22 @@ export async function cloneRocksEngine(from: string, to: string): Promise<void> 
     const source = join(from, entry.name);
     const target = join(to, entry.name);
     if (writtenOnce.test(entry.name) && (await linked(source, target))) continue;
-    await copyFile(source, target, constants.COPYFILE_FICLONE);
-    await sync(target);
+    await copyDurably(source, target);
   }
   await sync(to);
+}
+
+/** Node's copyFile calls fchown, for which systemd kills a unit with SystemCallFilter=~@privileged. */
+async function copyDurably(source: string, target: string): Promise<void> {
+  await using from = await open(source, "r");
+  await using to = await open(target, "wx", (await from.stat()).mode);
+  const chunk = Buffer.allocUnsafeSlow(chunkBytes);
+  for (;;) {
+    const { bytesRead } = await from.read(chunk);
+    if (bytesRead === 0) break;
+    await to.appendFile(chunk.subarray(0, bytesRead));
+  }
+  await to.sync();
 }
 
 async function linked(source: string, target: string): Promise<boolean> {
