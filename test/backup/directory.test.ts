@@ -81,13 +81,90 @@ test("keys and links do not lead out of the folder", async (t) => {
   await assert.rejects(textOf(destination, "file"), isLink);
   await assert.rejects(textOf(destination, "link/secret"), isLink);
   await assert.rejects(destination.create("link/x", { sizeBytes: 1 }), isLink);
+  await assert.rejects(destination.create("link/new/x", { sizeBytes: 1 }), isLink);
   await assert.rejects(destination.writeSmall("link/x", mebibyte), isLink);
   await assert.rejects(destination.delete("link/secret"), isLink);
   await assert.rejects(destination.folders("link/"), isLink);
   assert.deepEqual(await destination.folders(""), []);
   assert.deepEqual(await keysOf(destination, ""), []);
-  assert.deepEqual(filesIn(outside), ["secret"]);
+  assert.deepEqual(fs.readdirSync(outside), ["secret"]);
 });
+
+const asRoot = { skip: process.getuid?.() !== 0 && "needs root" };
+const service = 65531;
+
+async function asUser(uid: number, gid: number, act: () => Promise<unknown>): Promise<void> {
+  process.setegid?.(gid);
+  process.seteuid?.(uid);
+  try {
+    await act();
+  } finally {
+    process.seteuid?.(0);
+    process.setegid?.(0);
+  }
+}
+
+/** The distinct owners of all that is below the path, as uid:gid. */
+function ownersIn(path: string): string[] {
+  const names = fs.readdirSync(path, { recursive: true, encoding: "utf8" });
+  const found = names.map((name) => fs.lstatSync(join(path, name)));
+  return [...new Set(found.map(({ uid, gid }) => `${uid}:${gid}`))];
+}
+
+for (const [whose, uid, mode] of [
+  ["a user's", service, 0o700],
+  ["a group's", 0, 0o770],
+] as const) {
+  test(
+    `what root stores in ${whose} folder, they can read, add to and delete`,
+    asRoot,
+    async (t) => {
+      const root = folder(t);
+      fs.chownSync(root, uid, service);
+      fs.chmodSync(root, mode);
+      await put(opened(root), key, "root's");
+      const unfinished = await opened(root).create("shop/killed/x", { sizeBytes: 1 });
+      assert.deepEqual(ownersIn(root), [`${uid}:${service}`]);
+      await asUser(service, service, async () => {
+        assert.equal(await textOf(opened(root), key), "root's");
+        await put(opened(root), `${key}.gz`, "the service's");
+        await opened(root).delete(key);
+        assert.equal(await opened(root).sweep("shop/killed/", -60_000), 1);
+      });
+      await unfinished.abort();
+    },
+  );
+}
+
+test("root gives away no storage of its own, and nothing behind a link", asRoot, async (t) => {
+  const root = folder(t);
+  fs.chownSync(root, service, service);
+  await put(opened(join(root, "new")), key, "secret");
+  assert.deepEqual(ownersIn(root), ["0:0"]);
+
+  // The link stays inside the storage, so it is followed.
+  fs.symlinkSync("new", join(root, "link"));
+  await put(opened(root), "link/more/x", "secret");
+  assert.deepEqual(ownersIn(join(root, "new")), ["0:0"]);
+});
+
+test(
+  "the owner of a folder with a file of root is told a command that helps",
+  asRoot,
+  async (t) => {
+    const root = folder(t);
+    fs.chownSync(root, service, service);
+    fs.writeFileSync(join(root, "old"), "text", { mode: 0o600 });
+    const read = (): Promise<string> => textOf(opened(root), "old");
+    await asUser(service + 1, service, () => assert.rejects(read, { message: /^(?!.*chown)/ }));
+    let advice = "";
+    await asUser(service, service, async () => {
+      advice = await read().catch(String);
+    });
+    execFileSync("sh", ["-c", `${/`(chown .*?)`/.exec(advice)?.[1]} ${root}`]);
+    await asUser(service, service, async () => assert.equal(await read(), "text"));
+  },
+);
 
 test("folders() needs its root, and reads no folder but the one asked for", async (t) => {
   const root = folder(t);
@@ -198,7 +275,7 @@ test("a volume that may not be written is AccessDenied", async (t) => {
   if (isRoot) execFileSync("mount", ["-t", "tmpfs", "-o", "ro", "quoin-test", root]);
   else fs.chmodSync(root, 0o500);
   try {
-    const message = /user write to .* read-only/;
+    const message = /user read and write all of .* read-only/;
     const isDenied = isError("AccessDenied", message);
     await assert.rejects(opened(root).create(key, { sizeBytes: 1 }), isDenied);
   } finally {

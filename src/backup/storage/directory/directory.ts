@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import type { Dirent, Stats } from "node:fs";
 import * as fs from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { alreadyExists, artifactMissing, BackupError, codeOf, tooLarge } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import {
@@ -25,6 +25,7 @@ import { sortedFolders } from "../folders.ts";
 import { writeOnce } from "../write-once.ts";
 import { directoryError } from "./errors.ts";
 import type { DirectoryOptions } from "./options.ts";
+import { createFile, createFolder, folderMode } from "./owner.ts";
 import { DirectoryWriter, syncFolder } from "./writer.ts";
 
 /** The chunk size for reading objects. */
@@ -53,7 +54,7 @@ export class DirectoryDestination implements Destination {
       await this.#makeFolder(dirname(path));
       if ((await statOrNothing(path)) !== undefined) throw alreadyExists(key);
       const temporary = temporaryBeside(path);
-      const file = await fs.open(temporary, "wx", 0o640);
+      const file = await createFile(temporary);
       return new DirectoryWriter({
         file,
         temporary,
@@ -199,9 +200,16 @@ export class DirectoryDestination implements Destination {
     }
   }
 
-  /** Creates a directory and its parents durably. Node's recursive mkdir hides why it fails. */
+  /** Creates a folder and its parents durably. Each parent is checked first, so none is made behind a link. */
   async #makeFolder(folder: string): Promise<void> {
-    await makeFolder(folder);
+    try {
+      return await this.#assertInside(folder);
+    } catch (error) {
+      if (codeOf(error) !== "ENOENT") throw error;
+    }
+    if (relative(this.#root, folder) === "") return makeRoot(folder);
+    await this.#makeFolder(dirname(folder));
+    await makeOne(folder, createFolder);
     await this.#assertInside(folder);
   }
 
@@ -290,21 +298,22 @@ async function statOrNothing(path: string): Promise<Stats | undefined> {
   }
 }
 
-async function makeFolder(folder: string): Promise<void> {
-  if (await makeOne(folder)) return;
-  await makeFolder(dirname(folder));
-  if (!(await makeOne(folder))) throw new Error(`${folder} was removed while it was being created`);
+/**
+ * A new storage belongs to whoever creates it, so root's backups stay closed to the owner of the
+ * folder above. Node's recursive mkdir would hide why it fails.
+ */
+async function makeRoot(folder: string): Promise<void> {
+  if ((await statOrNothing(dirname(folder))) === undefined) await makeRoot(dirname(folder));
+  await makeOne(folder, (path) => fs.mkdir(path, folderMode));
 }
 
-/** Creates one directory if needed. Returns false if its parent is missing. */
-async function makeOne(folder: string): Promise<boolean> {
+/** Another run may have created the folder meanwhile. */
+async function makeOne(folder: string, create: (path: string) => Promise<void>): Promise<void> {
   try {
-    await fs.mkdir(folder, 0o750);
+    await create(folder);
   } catch (error) {
-    if (codeOf(error) === "EEXIST") return true;
-    if (codeOf(error) === "ENOENT" && dirname(folder) !== folder) return false;
+    if (codeOf(error) === "EEXIST") return;
     throw error;
   }
   await syncFolder(dirname(folder));
-  return true;
 }

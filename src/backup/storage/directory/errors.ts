@@ -1,6 +1,6 @@
 /** Translates file system errors into BackupErrors with advice. */
 
-import { statfsSync } from "node:fs";
+import { statfsSync, statSync } from "node:fs";
 import { isDiskFull, messageOf } from "../../../lib/caught.ts";
 import { BackupError, codeOf } from "../../errors.ts";
 import { byPlace } from "../place.ts";
@@ -36,8 +36,8 @@ export function directoryError(
   }
   if (deniedCodes.has(code)) {
     const advice = byPlace({
-      pod: `Let the Job's user write to ${at.directory} (fsGroup of the pod, owner of the folder)`,
-      host: `Let this user write to ${at.directory}`,
+      pod: `Let the Job's user read and write all of ${at.directory} (fsGroup of the pod, owner of the folder)`,
+      host: `Let this user read and write all of ${at.directory}${chownAdvice(at.directory)}`,
     });
     return new BackupError(
       "AccessDenied",
@@ -50,6 +50,17 @@ export function directoryError(
     return new BackupError("DestinationUnreachable", `${what} ${advice}`, { transient: true });
   }
   return new BackupError("DestinationFailed", `${what} Earlier backups are untouched.`);
+}
+
+/** Only for the folder's owner. The command would otherwise take the backups away from that user. */
+function chownAdvice(directory: string): string {
+  try {
+    const { uid, gid } = statSync(directory);
+    const isOwner = uid !== 0 && uid === process.geteuid?.();
+    return isOwner ? `, as by \`chown -R ${uid}:${gid}\` on it` : "";
+  } catch {
+    return "";
+  }
 }
 
 function freeSpace(directory: string): string {
