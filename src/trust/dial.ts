@@ -9,14 +9,20 @@ import { matchesHost, serverNameOf } from "./names.ts";
 import { nodeCrypto, nodeHttps, nodeTls } from "./node.ts";
 
 export interface DialOptions extends ConnectionOptions {
-  /** The CAs that OpenSSL was given. Without them, OpenSSL decides alone. */
+  /** The trusted CAs, with all that OpenSSL was given. Without them, OpenSSL decides alone. */
   readonly authorities?: Authorities;
 }
 
-const nodeAuthorities = new Authorities(() => nodeTls().getCACertificates());
+/** Node's CAs with NODE_EXTRA_CA_CERTS, and the system's with SSL_CERT_FILE and SSL_CERT_DIR. */
+export const defaultCas = (): string[] => [
+  ...new Set([...nodeTls().getCACertificates(), ...nodeTls().getCACertificates("system")]),
+];
+
+/** OpenSSL has only Node's CAs. So the system's are first read when it refuses a server. */
+const defaultAuthorities = new Authorities(defaultCas);
 
 interface DialPems {
-  /** Default: the CAs that Node trusts. */
+  /** Default: `defaultCas`. */
   readonly ca?: PemFile | undefined;
   readonly cert?: PemFile | undefined;
   readonly key?: PemFile | undefined;
@@ -33,7 +39,7 @@ export function pemDialOptions({ ca, cert, key }: DialPems, host?: string): Dial
     ...(cert && { cert: Buffer.from(normalizePem(cert)) }),
     ...(key && { key: Buffer.from(normalizePem(key)) }),
     ...(host && { servername: serverNameOf(host) }),
-    authorities: trusted === undefined ? nodeAuthorities : new Authorities(() => [trusted]),
+    authorities: trusted === undefined ? defaultAuthorities : new Authorities(() => [trusted]),
     checkServerIdentity: (dialled, shown) => identityProblem(host || dialled, shown),
   };
 }

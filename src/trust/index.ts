@@ -3,7 +3,13 @@ export { acceptTls } from "./accept.ts";
 export { firstWeakKey } from "./algorithms.ts";
 export { Authorities, authoritiesIn } from "./authorities.ts";
 export { allowsUsage, type ChainUsage, maySign, verifyChain } from "./chain.ts";
-export { connectTls, type DialOptions, pemDialOptions, verifyingAgent } from "./dial.ts";
+export {
+  connectTls,
+  type DialOptions,
+  defaultCas,
+  pemDialOptions,
+  verifyingAgent,
+} from "./dial.ts";
 export { CertificateError } from "./error.ts";
 export { type KeyPair, loadKeyPair } from "./key-pair.ts";
 export {
