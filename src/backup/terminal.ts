@@ -105,7 +105,7 @@ export class Terminal {
       message,
       uri && !message.includes(uri) && `The backup is ${uri}`,
       pruned &&
-        `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. It leaves alone the backups of other schedules, and those without one. ${pruned.problem ?? ""}`,
+        `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. It leaves alone the backups of other schedules, and those without one.`,
       warning && !message.includes(warning) && `Warning: ${warning}`,
       restored &&
         "Start `quoin server` with this --data-dir, and with the member's name and URLs. The original etcd cannot open the folder.",

@@ -66,6 +66,21 @@ test("a copy takes what the second storage's retention keeps, once, and locks it
   assert.deepEqual((await run()).pruned, { deleted: 1, kept: 2 });
 });
 
+test("a copy whose retention cannot delete succeeds with a warning", async (t) => {
+  const { from, to, run } = pair({ retention: { keepLast: 1 } });
+  assert.equal((await run()).warning, undefined);
+  storeSound(from, 6 * dayMs);
+  const remove = to.delete.bind(to);
+  t.mock.method(to, "delete", async (key: string) => {
+    if (/\.db(\.\w+)?$/.test(key) && !key.endsWith(".json"))
+      throw new BackupError("AccessDenied", "Denied.");
+    await remove(key);
+  });
+  const { outcome, warning } = await run();
+  assert.equal(outcome, "Succeeded");
+  assert.match(warning ?? "", /Retention did not finish: .*Denied/);
+});
+
 test("a damaged backup is not copied, and does not hold up the others", async () => {
   const { from, to, keys, run } = pair();
   damage(from, keys[3]!);

@@ -83,6 +83,15 @@ test("planBackup() passes on the Job's warning, with fields in place of flags", 
   );
 });
 
+test("planBackup() names a problem of retention once, whether or not the warning repeats it", () => {
+  const pruned = { deleted: 0, kept: 2, problem: "It is locked." };
+  for (const more of [{}, { warning: "Retention did not finish: It is locked." }]) {
+    const report = { ...success({}), pruned, ...more };
+    const { notice } = plan({ job: job({ state: "complete", report }) });
+    assert.deepEqual([notice?.type, notice?.message.match(/is locked/g)?.length], ["Warning", 1]);
+  }
+});
+
 test("planBackup() never calls a Job without a report a success", () => {
   const ended = { state: "complete", endTime: ago(0) } as const;
   assert.equal(told({ job: job(ended) }), "Unknown ResultUnknown");

@@ -23,6 +23,7 @@ import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { CopyOptions } from "../options.ts";
+import { retentionWarning, warningField } from "../report.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
@@ -74,18 +75,21 @@ export async function copy(options: CopyOptions, from: Job, to: Job): Promise<Jo
   }
   const run = { first, selection, sources, alreadyCopied: new Set(copiesByKey.keys()) };
   const { message, ...verdict } = await checkCopyOutlook(options, run, from, to);
-  return { ...verdict, message: `${summary}. ${message}`.trim(), ...figures() };
+  const warning = warningField([verdict.warning, retentionWarning(to.pruned)]);
+  return { ...verdict, ...warning, message: `${summary}. ${message}`.trim(), ...figures() };
 }
 
 /** Resolves to whether it has deleted anything. The Job's report counts all schedules together. */
 async function pruneAll(schedules: readonly CopyOptions[], to: Job): Promise<boolean> {
   let hasDeleted = false;
   let kept = 0;
+  let problem: string | undefined;
   for (const options of schedules) {
     hasDeleted = (await retention(options, to)) || hasDeleted;
     kept += to.pruned?.kept ?? 0;
+    problem ??= to.pruned?.problem;
   }
-  if (to.pruned !== undefined) to.pruned = { ...to.pruned, kept };
+  if (to.pruned !== undefined) to.pruned = { ...to.pruned, kept, ...(problem && { problem }) };
   return hasDeleted;
 }
 

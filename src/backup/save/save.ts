@@ -21,7 +21,7 @@ import { checkRestore } from "../look-up/outlook.ts";
 import { storeOf } from "../look-up/target.ts";
 import { artifactKey, recordKey } from "../object-keys.ts";
 import { type SaveOptions, unknownLineage } from "../options.ts";
-import { warningField } from "../report.ts";
+import { retentionWarning, warningField } from "../report.ts";
 import type { Machine } from "../restore/machine.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../stream.ts";
@@ -55,8 +55,8 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   if (problem === undefined) await retention(options, job, { newBackupKey: manifest.key });
   const outlook = await outlookAfter(uploaded, job);
   const unpruned = problem && `${problem} So retention has not run.`;
-  const { warning } = warningField([unpruned, outlook?.warning]);
   const { pruned } = job;
+  const { warning } = warningField([unpruned, outlook?.warning, retentionWarning(pruned)]);
   const kind = manifest.verified?.kind;
   return {
     outcome: "Succeeded",
