@@ -113,6 +113,7 @@ const packages: Record<string, string[]> = {
   "@azure/storage-blob": ["backup"],
   "@google-cloud/storage": ["backup"],
   "@kubernetes/client-node": ["operator", "plugin"],
+  "@kubernetes/client-node/dist/exec_credential_policy.js": ["operator"],
   "@node-rs/bcrypt": ["server"],
   "@node-rs/crc32": ["storage/wal", "backup"],
   "@node-rs/xxhash": ["storage/tables"],

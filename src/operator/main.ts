@@ -1,10 +1,10 @@
 /** `quoin operator`: parses the flags, connects to Kubernetes and runs the operator. */
-import { KubeConfig } from "@kubernetes/client-node";
 import { type Program, processOutput, runProgram, stopSignal } from "../cli/index.ts";
 import { createClock, createLogger, createRandom } from "../io/index.ts";
 import type { Clock, Logger, LogLevel, Random } from "../ports/index.ts";
 import { checkInstallation } from "./check.ts";
 import { authAdmin, ClientAdmin } from "./etcd/index.ts";
+import { Kubeconfig } from "./kubeconfig/index.ts";
 import { Operator } from "./operator.ts";
 import { type OperatorOptions, operatorFlags, optionsOf } from "./options.ts";
 import { KubeApi } from "./runtime/index.ts";
@@ -51,7 +51,7 @@ export async function runOperator(
     ],
     flags: operatorFlags,
     commands: [],
-    run: (invocation) => operate(optionsOf(invocation), io),
+    run: (invocation) => operate(optionsOf(invocation), env, io),
     refuse: ({ message }, hint) => {
       io.stderr(`quoin operator: ${message}\n${hint}\n`);
       return 2;
@@ -64,15 +64,19 @@ export async function runOperator(
   });
 }
 
-async function operate(options: OperatorOptions, io: OperatorIo): Promise<number> {
+async function operate(
+  options: OperatorOptions,
+  env: NodeJS.ProcessEnv,
+  io: OperatorIo,
+): Promise<number> {
   const logger = io.createLogger(options.logLevel);
   try {
-    const config = new KubeConfig();
-    if (options.kubeconfig !== "") config.loadFromFile(options.kubeconfig);
-    else config.loadFromDefault();
-    const api = new KubeApi(config);
+    const { kubeconfig: file } = options;
+    const kubeconfig = new Kubeconfig({ env, file, signal: io.signal, isKubectlOptional: true });
+    const { access } = kubeconfig.connect();
+    const api = new KubeApi(access);
     if (options.check) return await checkInstallation(options, { api, ...io });
-    logger.info("starting operator", { ...options, server: config.getCurrentCluster()?.server });
+    logger.info("starting operator", { ...options, server: access.getCurrentCluster()?.server });
     const { clock, random } = io;
     const etcd = new ClientAdmin(clock);
     const operator = new Operator(options, { api, etcd, auth: authAdmin, clock, random, logger });

@@ -20,7 +20,7 @@ export interface OperatorOptions {
   readonly leaderElectionName: string;
   readonly metricsBindAddress: string;
   readonly healthProbeBindAddress: string;
-  /** Empty: $KUBECONFIG, the service account, ~/.kube/config, in this order. */
+  /** Empty: $KUBECONFIG or ~/.kube/config, then the service account. */
   readonly kubeconfig: string;
   /** Image of members whose cluster names none. */
   readonly serverImage: string;
@@ -51,7 +51,7 @@ const levels = ["debug", "info", "warn", "error"] as const;
 
 export const operatorFlags = [
   flag("--watch-namespaces=A,B", "the namespaces to serve (default $WATCH_NAMESPACES, else all)"),
-  flag("--kubeconfig=FILE", "(default $KUBECONFIG, then the service account)"),
+  flag("--kubeconfig=FILE", "(default: kubectl's, then the service account)"),
   flag("--log-level=debug|info|warn|error", "(default info)"),
   flag(
     "--check",

@@ -10,8 +10,8 @@ export type Etcdctl = (args: readonly string[], env: Record<string, string>) => 
 export interface CommandContext {
   readonly api: KubeApi;
   readonly namespace: string;
-  /** A client for another context of the kubeconfig. It is closed when the command ends. */
-  readonly apiOf?: (context: string) => KubeApi;
+  /** The client for work in a second namespace. `context` names another context of the kubeconfig. */
+  readonly apiOf?: (context: string | undefined, namespace: string) => KubeApi;
   readonly clock: Clock;
   readonly env?: NodeJS.ProcessEnv;
   /** The zone of a time that names none. The default is UTC. */
@@ -37,7 +37,7 @@ export class Refusal extends Error {
   override readonly name = "Refusal";
 }
 
-/** Rejects with a Refusal after `ms`, even if the work ignores its signal, as a kubeconfig's credential plugin does. */
+/** Rejects with a Refusal after `ms`, even if the work ignores its signal, as a login program does. */
 export async function withTimeout<T>(
   ms: number,
   { clock, signal }: CommandContext,

@@ -3,25 +3,35 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { type Duplex, duplexPair, PassThrough } from "node:stream";
 import { type KubeConfig, PortForward } from "@kubernetes/client-node";
-import { ApiServerTls } from "../operator/runtime/index.ts";
+import { ApiServerTls, type KubeAccess } from "../operator/runtime/index.ts";
 import { connectTls, type DialOptions } from "../trust/index.ts";
 
 /** Opens one connection to a port of a pod. */
 export type Dial = (namespace: string, pod: string, port: number) => Promise<Duplex>;
 
 /** Each connection is a port-forward of its own, so that the end of one leaves the others open. */
-export function dialThrough(config: KubeConfig): Dial {
-  const adjusted: KubeConfig = Object.create(config);
-  adjusted.applyToHTTPSOptions = async (options) => {
-    await config.applyToHTTPSOptions(options);
-    new ApiServerTls().applyTo(options as never);
+export function dialThrough(access: KubeAccess): Dial {
+  const cluster = access.getCurrentCluster();
+  // The library's port-forward calls only these two methods.
+  const adjusted: KubeAccess = {
+    getCurrentCluster: () => cluster,
+    async applyToHTTPSOptions(options) {
+      await access.applyToHTTPSOptions(options);
+      if (cluster !== null) new ApiServerTls(cluster).applyTo(options as never);
+    },
   };
   return async (namespace, pod, port) => {
     const [remote, inner] = duplexPair();
     const errors = new PassThrough();
     inner.on("error", () => remote.destroy());
-    const forward = new PortForward(adjusted);
-    const socket = await forward.portForward(namespace, pod, [port], inner, errors, inner);
+    const forward = new PortForward(adjusted as KubeConfig);
+    const open = () => forward.portForward(namespace, pod, [port], inner, errors, inner);
+    const socket = await open().catch((error: { message?: string }) => {
+      // As KubeApi does, log in again after a 401. The library reports the status only as text.
+      if (access.login === undefined || !error.message?.endsWith("response: 401")) throw error;
+      access.login.forget();
+      return open();
+    });
     errors.on("data", (text) => remote.destroy(new Error(String(text))));
     if (typeof socket !== "function") {
       socket.on("close", () => inner.end());

@@ -80,6 +80,8 @@ async function quoin(line: string, { list, lastWait = 2 }: Scene = {}) {
   const code = await runPlugin(line === "" ? [] : line.split(" "), {
     clock,
     signal: stop.signal,
+    // This folder has no kubectl.
+    env: { PATH: import.meta.dirname },
     ...(!line.includes("--kubeconfig") && { connect: () => ({ api, namespace: "shop" }) }),
     stdout: (more) => (output.text += more),
     stderr: (more) => (output.errors += more),
@@ -249,7 +251,7 @@ test("version shows what it can read", async () => {
   assert.match(partial.errors, /cannot .*operator's version/);
   const alone = await quoin(`version --kubeconfig=${import.meta.dirname}/absent`);
   assert.deepEqual([partial.code, alone.code, alone.text.includes(quoinVersion)], [0, 0, true]);
-  assert.match(alone.errors, /cannot use the kubeconfig/);
+  assert.match(alone.errors, /add kubectl to PATH/);
 });
 
 test("completion offers clusters and members, and gives up on a silent server", async () => {

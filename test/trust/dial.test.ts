@@ -70,7 +70,7 @@ async function ask(options: RequestOptions): Promise<void> {
 
 const storage = httpAgents({}, ca.cert).httpsAgent;
 const proxied = httpAgents({ HTTPS_PROXY: `http://${host}:${proxyPort}` }, ca.cert).httpsAgent;
-const apiServer = new ApiServerTls();
+const apiServer = new ApiServerTls({ server: `https://${host}` });
 const peerTls = new TlsContexts({
   files: files({ trustedCaFile: writeText(folder.path, "ca.crt", ca.cert) }),
   logger: recordingLogger().logger,

@@ -151,7 +151,7 @@ export const stages: readonly Stage[] = [
     {
       ci: { tools: ["etcd", "porcupine"] },
       all: {
-        tools: ["etcd34", "etcd35-early", "etcd35", "etcd36", "coredns"],
+        tools: ["etcd34", "etcd35-early", "etcd35", "etcd36", "coredns", "k8s"],
         packages: ["libfaketime", "age", "zstd", "python3-pip", "openssl", "xfsprogs"],
       },
     },

@@ -1,12 +1,21 @@
 /** Verifies the API server as kubectl does, and keeps the connections to it. */
-import { Agent, type RequestOptions } from "node:https";
+import type { Agent, RequestOptions } from "node:https";
+import type { Cluster } from "@kubernetes/client-node";
 import { type DialOptions, pemDialOptions, verifyingAgent } from "../../trust/index.ts";
 
 /** The options as @kubernetes/client-node fills them in. */
 type KubeRequestOptions = RequestOptions & { ca?: Buffer; cert?: Buffer; key?: Buffer };
 
 export class ApiServerTls {
+  readonly #proxyUrl: string | undefined;
+  /** The library's agent serves plain HTTP and SOCKS proxies. */
+  readonly #usesOwnAgent: boolean;
   #current: { identity: string; dial: DialOptions; agent: Agent } | undefined;
+
+  constructor({ server, proxyUrl }: Pick<Cluster, "server" | "proxyUrl">) {
+    this.#proxyUrl = proxyUrl;
+    this.#usesOwnAgent = server.startsWith("https:") && !proxyUrl?.startsWith("socks");
+  }
 
   /** Changes the options of one request. New credentials close the connections of the former ones. */
   applyTo(options: RequestOptions): void {
@@ -17,12 +26,16 @@ export class ApiServerTls {
       const dial = pemDialOptions({ ca, cert, key }, servername);
       // The agent gets the same options as the request. Node does not reuse a connection if the
       // request has its own check of the server's name and the agent does not.
-      this.#current = { identity, dial, agent: verifyingAgent({ keepAlive: true, ...dial }) };
+      const agent = verifyingAgent({
+        keepAlive: true,
+        ...dial,
+        ...(this.#proxyUrl && { proxyEnv: { HTTPS_PROXY: this.#proxyUrl } }),
+      });
+      this.#current = { identity, dial, agent };
     }
     Object.assign(options, this.#current.dial);
-    // Replace the library's plain agent, which opens a connection for each request. The agent for
-    // `proxy-url` is of another class, and stays.
-    if (options.agent?.constructor === Agent) options.agent = this.#current.agent;
+    // The library's agent opens a connection for each request.
+    if (this.#usesOwnAgent) options.agent = this.#current.agent;
   }
 
   close(): void {

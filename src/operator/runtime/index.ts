@@ -7,7 +7,7 @@ export { Election } from "./election.ts";
 export { EventRecorder, type EventText } from "./events.ts";
 export { serveHealth, serveMetrics } from "./http.ts";
 export { Informer } from "./informer.ts";
-export { KubeApi, type KubeList, type WatchEvent } from "./kube-api.ts";
+export { type KubeAccess, KubeApi, type KubeList, type WatchEvent } from "./kube-api.ts";
 export {
   isConflict,
   isNamespaceEnding,

@@ -66,18 +66,28 @@ interface KubeCall {
   readonly timeoutMs?: number;
 }
 
+/** The server and the credentials. The library's KubeConfig is one. */
+export interface KubeAccess extends Pick<KubeConfig, "getCurrentCluster" | "applyToHTTPSOptions"> {
+  /** Present if the credential comes from a login, which can be repeated. */
+  readonly login?: { forget(): void; interrupt(): void };
+}
+
 /** Requests to one API server. Every call throws KubeError, or the signal's reason. */
 export class KubeApi {
-  readonly #config: KubeConfig;
+  readonly #access: KubeAccess;
   readonly #server: URL;
   readonly #retryAfter = new RetryAfter();
-  readonly #tls = new ApiServerTls();
+  readonly #tls: ApiServerTls;
+  readonly #timeoutMs: number;
 
-  constructor(config: KubeConfig) {
-    const cluster = config.getCurrentCluster();
+  /** `timeoutMs` limits each request but a watch and a followed log. 0 means no limit. */
+  constructor(access: KubeAccess, timeoutMs = 30_000) {
+    const cluster = access.getCurrentCluster();
     if (cluster === null)
       throw new Error("choose a cluster: the kubeconfig has no current context");
-    this.#config = config;
+    this.#access = access;
+    this.#tls = new ApiServerTls(cluster);
+    this.#timeoutMs = timeoutMs;
     this.#server = new URL(cluster.server);
   }
 
@@ -253,7 +263,7 @@ export class KubeApi {
     signal: AbortSignal,
   ): AsyncGenerator<string> {
     const path = `${objectPath(builtIn.pods, namespace, pod)}/log?${new URLSearchParams(query)}`;
-    const limit = query["follow"] === "true" ? {} : { timeoutMs: 30_000 };
+    const limit = query["follow"] === "true" ? {} : { timeoutMs: this.#timeoutMs };
     const response = await this.#send({ method: "GET", path, signal, ...limit });
     try {
       if (response.statusCode !== 200) throw await refusal(response);
@@ -264,17 +274,24 @@ export class KubeApi {
   }
 
   async #json<T>(call: KubeCall): Promise<T> {
-    const response = await this.#send({ timeoutMs: 30_000, ...call });
+    const response = await this.#send({ timeoutMs: this.#timeoutMs, ...call });
     const status = response.statusCode ?? 0;
     if (status < 200 || status > 299) throw await refusal(response);
     return JSON.parse(await text(response)) as T;
   }
 
-  /** A write is retried only after a 429, because after a 5xx it may have taken effect. */
+  /** A write is retried only after a 401 or a 429, because after a 5xx it may have taken effect. */
   async #send(call: KubeCall): Promise<IncomingMessage> {
     for (let tries = 1; ; tries++) {
       await this.#retryAfter.wait(call.path, call.signal);
       const response = await this.#sendOnce(call);
+      const { login } = this.#access;
+      // A credential can be revoked, or expire earlier than this machine's clock says.
+      if (response.statusCode === 401 && login !== undefined && tries === 1) {
+        login.forget();
+        response.resume();
+        continue;
+      }
       const asksToWait = this.#retryAfter.record(call.path, response);
       const mayRepeat = response.statusCode === 429 || call.method === "GET";
       if (!asksToWait || !mayRepeat || tries === triesMax) return response;
@@ -284,7 +301,7 @@ export class KubeApi {
 
   async #sendOnce(call: KubeCall): Promise<IncomingMessage> {
     const options: RequestOptions = { method: call.method, headers: {} };
-    await this.#config.applyToHTTPSOptions(options as never);
+    await this.#access.applyToHTTPSOptions(options as never);
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
     options.headers = {
       ...(options.headers as Record<string, string>),
@@ -300,11 +317,14 @@ export class KubeApi {
     if (call.signal) options.signal = call.signal;
     this.#tls.applyTo(options);
     const url = new URL(this.#server.pathname.replace(/\/$/, "") + call.path, this.#server);
-    return exchange(url, options, body, call.timeoutMs);
+    return exchange(url, options, body, call.timeoutMs).catch((error: unknown) => {
+      throw call.signal?.aborted ? call.signal.reason : asKubeError(error);
+    });
   }
 
-  /** Closes idle connections. */
+  /** Closes the connections, and ends a login that still runs. */
   close(): void {
+    this.#access.login?.interrupt();
     this.#tls.close();
   }
 }
@@ -323,7 +343,8 @@ function exchange(
   return new Promise((resolve, reject) => {
     const send = url.protocol === "https:" ? httpsRequest : httpRequest;
     let response: IncomingMessage | undefined;
-    const request = send(url, { ...options, lookup: dialLookup }, (begun) => {
+    // As an option, the timeout also covers the connection and a proxy's answer.
+    const request = send(url, { ...options, timeout: timeoutMs, lookup: dialLookup }, (begun) => {
       response = begun;
       resolve(begun);
     });
@@ -335,10 +356,7 @@ function exchange(
         ),
       );
     }
-    request.on("error", (error) => {
-      if (options.signal?.aborted) reject(options.signal.reason);
-      else reject(asKubeError(error));
-    });
+    request.on("error", reject);
     request.end(body);
   });
 }

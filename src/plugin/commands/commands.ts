@@ -41,6 +41,8 @@ export interface PluginCommand {
   readonly examples: readonly Example[];
   readonly flags: readonly FlagSpec[];
   readonly commands?: readonly PluginCommand[];
+  /** It never changes anything. Every other command first prints its context and namespace. */
+  readonly readsOnly?: boolean;
   /** Resolves to the exit code. Throws UsageError, Refusal or KubeError. Absent if one of `commands` must be named. */
   readonly run?: (line: CommandLine, context: CommandContext) => Promise<number>;
 }
@@ -57,6 +59,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Print its state for a script", "status orders -o json"],
     ],
     flags: commandFlags.status,
+    readsOnly: true,
     run: status,
   },
   {
@@ -67,6 +70,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Print the plan for a script", "plan orders -o json"],
     ],
     flags: commandFlags.plan,
+    readsOnly: true,
     run: plan,
   },
   {
@@ -78,6 +82,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Follow the operator's work on the cluster", "logs orders --operator --follow"],
     ],
     flags: commandFlags.logs,
+    readsOnly: true,
     run: logs,
   },
   {
@@ -99,6 +104,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Print the same for a script", "users orders -o json"],
     ],
     flags: commandFlags.users,
+    readsOnly: true,
     run: users,
   },
   {
@@ -109,6 +115,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Leave out the logs, which can name keys", "report orders --no-logs --file=orders.tar.gz"],
     ],
     flags: commandFlags.report,
+    readsOnly: true,
     run: report,
   },
   {
@@ -120,6 +127,7 @@ const inspecting: readonly PluginCommand[] = [
       ["Print those of all namespaces for a script", "version -A -o json"],
     ],
     flags: commandFlags.version,
+    readsOnly: true,
     run: version,
   },
 ];
@@ -207,6 +215,7 @@ const pastCommand = (
     ...lookBackCommands[name].flags.map((it) => ({ placeholder: "VALUE", ...it })),
     ...commandFlags.past,
   ],
+  readsOnly: name !== "undo",
   run: undo,
 });
 
@@ -270,6 +279,7 @@ function limitsCommand(command: LimitsCommand, parent = ""): PluginCommand {
       `${parent}${name} orders ${words}`.trim(),
     ]),
     flags: [...command.flags, ...commandFlags.top],
+    readsOnly: name === "top" || name === "list",
     run: (line, context) => runLimitsCommand(command, line, context),
   };
 }

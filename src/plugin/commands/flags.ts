@@ -1,11 +1,39 @@
 /** The flags of each command of `kubectl quoin`. Those of history, diff, undo and du begin in src/commands. */
 import { flag, type GivenFlags, inSection } from "../../cli/index.ts";
 
+/** A flag that kubectl has too, and that `kubectl options` explains. */
+const ofKubectl = <Text extends string>(declaration: Text) =>
+  flag(declaration, "", { hidden: true });
+
+/** They replace a part of one context, so they fit no second one. */
+export const overridingFlags = [
+  ofKubectl("--cluster=NAME"),
+  ofKubectl("--user=NAME"),
+  ofKubectl("-s, --server=URL"),
+  ofKubectl("--certificate-authority=FILE"),
+  ofKubectl("--insecure-skip-tls-verify"),
+  ofKubectl("--tls-server-name=NAME"),
+  ofKubectl("--proxy-url=URL"),
+  ofKubectl("--token=TOKEN"),
+  ofKubectl("--client-certificate=FILE"),
+  ofKubectl("--client-key=FILE"),
+];
+
 export const globalFlags = [
   flag("-n, --namespace=NAME", "the namespace (default: that of the kubeconfig's context)"),
-  flag("--context=NAME", "the kubeconfig's context"),
+  flag("--context=NAME", "the kubeconfig's context; kubectl's --as, --user and the like work too"),
   flag("--kubeconfig=FILE", "the kubeconfig (default: $KUBECONFIG or ~/.kube/config)"),
+  ofKubectl("--as=USER"),
+  ofKubectl("--as-group=GROUP..."),
+  ofKubectl("--as-uid=UID"),
+  ofKubectl("--request-timeout=DURATION"),
+  ...overridingFlags,
 ];
+
+/** The flags that a suggested command needs to reach the same Kubernetes, but for those that can hold a secret. */
+export const repeatedFlagNames: readonly string[] = globalFlags
+  .map(({ name }) => name)
+  .filter((name) => !["namespace", "token", "proxy-url"].includes(name));
 
 const output = flag("-o, --output=table|json", "the format of the output", { default: "table" });
 const watch = flag("-w, --watch", "show it again whenever it changes");

@@ -25,7 +25,7 @@ export const givenFlags = ({ flags }: Pick<Invocation, "flags">): Flags =>
 /** Those of the named flags that were given, as `--name=value`. */
 export const flagArguments = (flags: Flags, names: readonly string[]): string[] =>
   Object.entries(flags).flatMap(([name, value]) =>
-    names.includes(name) ? `--${name}=${value}` : [],
+    names.includes(name) ? [value].flat().map((it) => `--${name}=${it}`) : [],
   );
 
 /** `use` is the command's usage, such as `restart CLUSTER [MEMBER]`. `parent` precedes it. Throws UsageError. */

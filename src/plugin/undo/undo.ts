@@ -14,6 +14,7 @@ import {
   runLookBackCommand,
   storageFlags,
 } from "../../commands/look-back/index.ts";
+import { repeatedFlagNames } from "../commands/flags.ts";
 import { type CommandLine, flagArguments } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { clientThrough, openTunnels } from "../exec.ts";
@@ -40,7 +41,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
     return clientThrough(tunnels);
   };
   // The output can suggest an undo command, which needs these flags again.
-  const repeated = ["kubeconfig", "context", "secret", "schedule", "identity", "image"];
+  const repeated = [...repeatedFlagNames, "secret", "schedule", "identity", "image"];
   const clusterArguments = [line.cluster, `--namespace=${context.namespace}`];
   try {
     return await runLookBackCommand(command, {

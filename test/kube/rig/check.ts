@@ -1,4 +1,5 @@
 import { server } from "../../../rigs/kube/environment.ts";
+import { pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
 import { createClock, createLogger, createRandom } from "../../../src/io/index.ts";
 import { runOperator } from "../../../src/operator/main.ts";
 
@@ -11,7 +12,7 @@ export async function check(token: string, isHasty: boolean, ...flags: string[])
   const argv = ["--check", `--kubeconfig=${server.kubeconfig(token)}`, ...flags];
   const code = await runOperator(
     argv,
-    {},
+    { PATH: pathWithKubectl },
     {
       clock: isHasty ? hasty : clock,
       random: createRandom(),

@@ -15,10 +15,13 @@ import {
   start,
   statusOf,
 } from "../../../rigs/broken-outputs.ts";
+import { lacksKubectl, pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
 import { until } from "../../../rigs/until.ts";
 import { Site } from "../undo/rig.ts";
+
+process.env["PATH"] = pathWithKubectl;
 
 const site = await Site.start(quoin);
 after(() => site[Symbol.asyncDispose]());
@@ -75,7 +78,9 @@ async function emptyKubernetes(t: TestContext): Promise<{ flag: string; lists: (
   return { flag: `--kubeconfig=${file}`, lists: () => lists };
 }
 
-test("the plugin's watch ends at a closed pipe, and outlives its terminal and a full disk", async (t) => {
+test("the plugin's watch ends at a closed pipe, and outlives its terminal and a full disk", {
+  skip: lacksKubectl,
+}, async (t) => {
   const { flag } = await emptyKubernetes(t);
   assert.equal(await ended(start(t, lineOf(`kubectl status --watch ${flag}`), closedPipe())), 141);
   assert.equal((await site.run(`quoin kubectl status ${flag} >/dev/full`, 1)).stderr, oneLine);

@@ -7,6 +7,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { lacksKubectl, pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
 import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
 import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
 import { until } from "../../../rigs/until.ts";
@@ -15,6 +16,8 @@ import { LiveCluster } from "../../../src/commands/look-back/past/cluster.ts";
 import { writeFor } from "../../../src/commands/undo/actions.ts";
 import { UndoWriter } from "../../../src/commands/undo/writer.ts";
 import { numbered, Site } from "./rig.ts";
+
+process.env["PATH"] = pathWithKubectl;
 
 let site: Site;
 before(async () => {
@@ -206,7 +209,9 @@ test("the largest write gives way to a write just before it, and never replaces 
   assert.deepEqual([left, await site.revision()], [["changed meanwhile"], theirs]);
 });
 
-test("the plugin takes a binary prefix, waits for a slow reader, and cleans up after a hangup", async () => {
+test("the plugin takes a binary prefix, waits for a slow reader, and cleans up after a hangup", {
+  skip: lacksKubectl,
+}, async () => {
   await site.run("etcdctl snapshot save empty.db");
   await site.put(numbered("g\udcfe/", 40, 20_000));
   await site.run("etcdctl snapshot save g.db");
