@@ -115,7 +115,10 @@ test("a restore's copy of the progress does not wake the cluster that reported i
 });
 
 test("a restore shows how far its safety backup is, or why that is stuck", () => {
-  const source = { location: { s3: { bucket: "b" }, key: "1.db" }, uri: "s3://b/1.db" };
+  const source = {
+    location: { s3: { bucket: "b" }, key: "shop/demo/1.db" },
+    uri: "s3://b/shop/demo/1.db",
+  };
   const restore: EtcdRestore = {
     apiVersion,
     kind: "EtcdRestore",
@@ -133,8 +136,9 @@ test("a restore shows how far its safety backup is, or why that is stuck", () =>
   assert.match(stuck.message ?? "", /must specify limits\.cpu/);
   assert.equal(stuck.progress, undefined);
 
-  const sourceJob = { resources: { limits: { cpu: "1" } } };
-  assert.deepEqual((planRestore({ ...seen, sourceJob }).make as EtcdBackup).spec.job, sourceJob);
+  const job = { resources: { limits: { cpu: "1" } } };
+  const sourceObject = records.backup({ job });
+  assert.deepEqual((planRestore({ ...seen, sourceObject }).make as EtcdBackup).spec.job, job);
 });
 
 /** The output of a wait during which a backup advances by 20 MiB a second, and then gets stuck. */

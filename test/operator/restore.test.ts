@@ -19,6 +19,7 @@ import {
   type EtcdRestoreStatus,
   type Transition,
 } from "../../src/operator/types/index.ts";
+import { schedule } from "./backup-records.ts";
 import { planRestore } from "./status/checked-plans.ts";
 
 const location = { s3: { bucket: "b", prefix: "p" }, key: "shop/db/1.db", checksum: "sha256:1" };
@@ -401,7 +402,8 @@ test("an encrypted source never gets a safety backup in plain text", () => {
   const refused = play({ restore, cluster });
   assert.deepEqual([refused.phase, refused.make], ["Failed", undefined]);
   assert.match(refused.message, /^KeyMissing: .*identitySecretRef/s);
-  const inheritedEncryption = { recipients: ["age1x"] };
-  const safety = play({ restore, cluster, inheritedEncryption }).make as EtcdBackup;
-  assert.deepEqual(safety.spec.encryption, inheritedEncryption);
+  const encryption = { recipients: ["age1x"] };
+  const schedules = [schedule({ destination: { s3: location.s3 }, encryption })];
+  const safety = play({ restore, cluster, schedules }).make as EtcdBackup;
+  assert.deepEqual(safety.spec.encryption, encryption);
 });

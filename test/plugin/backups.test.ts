@@ -61,7 +61,7 @@ interface Scene {
   /** The value of QUOIN_STORAGE. */
   readonly variable?: string;
   readonly isOpenShift?: boolean;
-  /** The EtcdBackup definition has neither spec.encryption nor spec.lock, and the EtcdRestore no target. */
+  /** The EtcdBackup definition has neither spec.encryption nor spec.lock, and the EtcdRestore neither a target nor spec.sourceCluster. */
   readonly isOld?: boolean;
   /** The user interrupts the command when its Job is created. */
   readonly interrupts?: boolean;
@@ -86,7 +86,7 @@ async function quoin(command: string, scene: Scene = {}) {
       items: labelSelector.includes("job-name") ? [jobPod] : all(resource),
     }),
     async create(_resource: Resource, wanted: EtcdBackup, _signal?: AbortSignal, mode?: string) {
-      const { encryption: _e, lock: _l, ...oldSpec } = wanted.spec;
+      const { encryption: _e, lock: _l, sourceCluster: _s, ...oldSpec } = Object(wanted.spec);
       const kept = {
         ...wanted,
         metadata: { ...wanted.metadata, uid: "made" },
@@ -281,6 +281,43 @@ test("restore takes the private keys from a Secret that exists", async () => {
   assert.deepEqual((request as EtcdRestore).spec.encryption, { identitySecretRef });
 });
 
+test("a restore in place refuses another cluster's backup, and the flag in the message allows it", async () => {
+  const ofPayments = { spec: { clusterRef: { name: "payments" }, destination: { s3 } } };
+  const objects = [
+    operator,
+    cluster("orders"),
+    object("EtcdBackup", "night", ofPayments),
+    object("EtcdBackupSchedule", "pay", ofPayments),
+  ];
+  const folder = { location: { s3: { ...s3, prefix: "p" }, cluster: "shop/payments" } };
+  for (const [flag, source] of [
+    ["--backup=night", { backupRef: { name: "night" } }],
+    ["--schedule=pay", { scheduleRef: { name: "pay" } }],
+    ["--storage=s3://b/p/shop/payments", folder],
+    [
+      `--storage=s3://b/p/shop/payments/${file}`,
+      { location: { s3, key: `p/shop/payments/${file}` } },
+    ],
+  ] as const) {
+    const restore = (more = "", isOld = false) =>
+      quoin(`restore orders --in-place ${flag}${more}`, {
+        objects,
+        isOld,
+        stored: [backupAt(file)],
+      });
+    const refused = await restore();
+    assert.deepEqual([refused.code, refused.request], [1, undefined], flag);
+    const [advised] = / --source-cluster=\S+/.exec(refused.errors) ?? [];
+    const { spec } = (await restore(advised)).request as EtcdRestore;
+    assert.deepEqual([spec.source, spec.sourceCluster], [source, "shop/payments"]);
+    assert.match((await restore(advised, true)).errors, /0.17 .* drops spec.sourceCluster/);
+  }
+  const third = await quoin("restore orders --in-place --backup=night --source-cluster=x", {
+    objects,
+  });
+  assert.deepEqual([third.code, third.request], [1, undefined]);
+});
+
 test("restore sends its target in UTC, and prints how it read the time", async () => {
   const objects = [cluster("orders"), schedule("daily")];
   const restore = (flags: string, more: Scene = {}) =>
@@ -371,6 +408,7 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
         mode: "InPlace",
         clusterRef: { name: "orders" },
         source,
+        sourceCluster: "old/orders",
         ...settings,
       });
     }

@@ -26,7 +26,7 @@ async function requested(given: object): Promise<EtcdRestore["spec"] | undefined
       return request;
     },
   };
-  const line = { cluster: "copy", flags: { name: "r", "in-place": true, ...given } };
+  const line = { cluster: "orders", flags: { name: "r", "in-place": true, ...given } };
   const context = { api, namespace: "shop", stdout: () => {} };
   await restore(line as CommandLine, context as unknown as CommandContext);
   return made?.spec;
@@ -36,7 +36,7 @@ test("--lineage and --source-cluster choose in a schedule's storage, with its ke
   const schedule = "nightly";
   assert.deepEqual(await requested({ schedule, lineage: "l" }), {
     mode: "InPlace",
-    clusterRef: { name: "copy" },
+    clusterRef: { name: "orders" },
     source: { location: { ...destination, cluster: "shop/orders", lineage: "l" } },
     encryption: { identitySecretRef },
     job: { serviceAccountName: "backups" },

@@ -259,6 +259,8 @@
   "Mode NewCluster and clusterSpec need each other."
 "remove safetyBackup: a new cluster has no data to back up":
   "safetyBackup needs mode InPlace."
+"remove sourceCluster: a new cluster takes a backup of any cluster":
+  "sourceCluster needs mode InPlace."
 "choose another name than root: that role is built in":
   "The name root is reserved for the built-in role."
 "create a new EtcdRole instead: clusterRef cannot change":

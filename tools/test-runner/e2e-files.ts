@@ -16,7 +16,7 @@ const rounds = [
   { names: "quickstart", hasOwnOperator: false },
   // These change nothing outside their namespace, and may kill their operator.
   {
-    names: `backup backup-copy change continuous disaster found-again full-volumes helm hosting
+    names: `backup backup-copy change continuous copy disaster found-again full-volumes helm hosting
       import-by-hand import-kills import-recipes import-single import-snapshot import-tls life
       long-work monitoring outside pairs-certificates pairs-open pairs-password platform
       point-in-time quorum-loss refuse readme resource-quota restore-sizes scale tls tls-switch users`,

@@ -50,6 +50,7 @@ spec:
                 - rule: >-
                     self.mode == oldSelf.mode && self.clusterRef == oldSelf.clusterRef && self.source == oldSelf.source &&
                     (has(self.clusterSpec) ? has(oldSelf.clusterSpec) && self.clusterSpec == oldSelf.clusterSpec : !has(oldSelf.clusterSpec)) &&
+                    (has(self.sourceCluster) ? has(oldSelf.sourceCluster) && self.sourceCluster == oldSelf.sourceCluster : !has(oldSelf.sourceCluster)) &&
                     (has(self.revisionBump) ? has(oldSelf.revisionBump) && self.revisionBump == oldSelf.revisionBump : !has(oldSelf.revisionBump)) &&
                     (has(self.skipHashCheck) ? has(oldSelf.skipHashCheck) && self.skipHashCheck == oldSelf.skipHashCheck : !has(oldSelf.skipHashCheck)) &&
                     (has(self.encryption) ? has(oldSelf.encryption) && self.encryption == oldSelf.encryption : !has(oldSelf.encryption)) &&
@@ -64,6 +65,8 @@ spec:
                   message: "give clusterSpec (an EtcdCluster's spec) with mode NewCluster, and only there"
                 - rule: "!has(self.safetyBackup) || self.mode == 'InPlace'"
                   message: "remove safetyBackup: a new cluster has no data to back up"
+                - rule: "!has(self.sourceCluster) || self.mode == 'InPlace'"
+                  message: "remove sourceCluster: a new cluster takes a backup of any cluster"
               properties:
                 mode:
                   description: >-
@@ -322,6 +325,13 @@ spec:
                           type: string
                           maxLength: 63
                           pattern: '^[-._a-zA-Z0-9]+$'
+                sourceCluster:
+                  description: >-
+                    For mode InPlace. Allows a backup of this other cluster, as NAMESPACE/NAME. By default only the backups of the
+                    cluster itself and of its pair are allowed. It does not choose the backup.
+                  type: string
+                  maxLength: 127
+                  pattern: '^[-a-z0-9]+/[-a-z0-9]+$'
                 revisionBump:
                   description: Added to the restored revision, so that no client sees one revision with two contents. After an earlier restore, a replay of the archive counts from the highest stored revision. Default 1000000000.
                   type: integer
@@ -331,7 +341,7 @@ spec:
                 encryption:
                   description: >-
                     The keys of a backup that is encrypted with age. The default is the encryption of the source's EtcdBackup.
-                    The safety backup is encrypted with the same keys.
+                    The safety backup gets them too, unless a schedule of the cluster uses its storage.
                   type: object
                   # A rule on the string itself would repeat a pasted private key in its error.
                   x-kubernetes-validations:
@@ -669,7 +679,7 @@ spec:
                   properties:
                     skip: {type: boolean, description: "Restores without that backup."}
                     destination:
-                      description: Where the safety backup is stored. The default is the storage of the source.
+                      description: Where the safety backup is stored. The default is the source's storage if that is the cluster's own, and otherwise the destination of the cluster's schedule.
                       type: object
                       # begin storage (restore): generated from tools/generate/storage-schema.yaml
                       x-kubernetes-validations:

@@ -10,12 +10,14 @@ import {
   annotationEncrypted,
   annotationRestoredBy,
   apiVersion,
+  type BackupDestination,
   type BackupEncryption,
   type EtcdBackup,
   type EtcdCluster,
   type EtcdRestore,
   isControlledBy,
   type JobSettings,
+  type KubeObject,
   kind,
   targetAnnotations,
   targetOf,
@@ -31,6 +33,9 @@ export const safetyBackupName = ({ metadata, status }: EtcdRestore): string =>
 
 /** On a safety backup: the request that it was made for. */
 const annotationRequest = "quoin.dev/requested-by";
+
+export const isSafetyBackup = ({ metadata }: KubeObject): boolean =>
+  metadata.annotations?.[annotationRequest] !== undefined;
 
 /** Older operators used an owner reference instead of the annotation. */
 export const isSafetyOf = (backup: EtcdBackup, restore: EtcdRestore): boolean =>
@@ -72,22 +77,18 @@ export function buildCluster(restore: EtcdRestore): EtcdCluster {
   };
 }
 
-/**
- * The default destination is the source's storage. The Job's settings default to the source's too,
- * since those are known to work there. The backup outlives the EtcdRestore.
- */
+export interface SafetySettings {
+  readonly destination: BackupDestination;
+  readonly encryption?: BackupEncryption | undefined;
+  readonly job?: JobSettings | undefined;
+}
+
+/** The backup has no owner, so that it outlives the EtcdRestore. */
 export function buildSafetyBackup(
   restore: EtcdRestore,
-  sourceJob?: JobSettings,
-  encryption?: BackupEncryption,
+  { destination, encryption, job }: SafetySettings,
 ): EtcdBackup {
-  const { clusterRef, safetyBackup, job = sourceJob } = restore.spec;
-  const {
-    key: _key,
-    checksum: _checksum,
-    ...storage
-  } = restore.status?.source?.location ?? { key: "" };
-  const destination = safetyBackup?.destination ?? storage;
+  const { clusterRef } = restore.spec;
   return {
     apiVersion,
     kind: "EtcdBackup",

@@ -19,16 +19,12 @@ import {
 import type { ControllerOptions } from "../reconcile.ts";
 import { KubeError, orUndefined, type Resource, timeText } from "../runtime/index.ts";
 import {
-  type BackupEncryption,
   type CronJob,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
-  evidenceOfField,
   type Job,
-  type JobSettings,
-  lacksEncryption,
   resources,
 } from "../types/index.ts";
 import { buildCluster, safetyBackupName } from "./objects.ts";
@@ -48,18 +44,10 @@ export interface ObservedRestore {
   readonly lookUpJob?: ObservedStandaloneJob | undefined;
   /** The EtcdBackup that has the safety backup's name. It may belong to someone else. */
   readonly safety?: EtcdBackup;
-  /** The Job settings of the backup or schedule that spec.source names. Read until the safety backup exists. */
-  readonly sourceJob?: JobSettings | undefined;
-  /**
-   * The keys for the safety backup if the request has none: those of the source's backup or
-   * schedule, or of a related schedule. Read until the safety backup exists.
-   */
-  readonly inheritedEncryption?: BackupEncryption | undefined;
-  /**
-   * If there are no such keys: the kind and name of an object whose spec.encryption an older CRD
-   * has dropped.
-   */
-  readonly lostEncryption?: string | undefined;
+  /** The backup or schedule that spec.source names. Read until the safety backup exists. */
+  readonly sourceObject?: EtcdBackup | EtcdBackupSchedule | undefined;
+  /** The schedules of the cluster. Read until the safety backup exists. */
+  readonly schedules?: readonly EtcdBackupSchedule[];
   /** During PreFlight: a Job or CronJob whose retention may delete the latched source. */
   readonly pruner?: Pruner;
   /** Until the source is latched: another restore of the cluster that is taking its safety backup. */
@@ -121,8 +109,8 @@ export async function observeRestore(
     lookUpJob,
     ...(pruner ? { pruner } : {}),
     preparing,
-    sourceJob: sourceObject?.spec.job,
-    ...(needsSafety ? await findEncryption(restore, sourceObject, context, signal) : {}),
+    sourceObject,
+    ...(needsSafety && { schedules: await findSchedules(restore, context, signal) }),
     now: timeText(context.clock.wallMs()),
   };
 }
@@ -167,28 +155,14 @@ async function findLookUpCluster(
   }
 }
 
-/**
- * Finds the keys for the safety backup. It tries `sourceObject`, the backup or schedule that
- * spec.source names. Then it tries the schedules of that object's cluster and of the target.
- */
-async function findEncryption(
-  restore: EtcdRestore,
-  sourceObject: EtcdBackup | EtcdBackupSchedule | undefined,
+async function findSchedules(
+  { metadata: { namespace }, spec: { clusterRef } }: EtcdRestore,
   { api }: RestoreContext,
   signal: AbortSignal,
-): Promise<Pick<ObservedRestore, "inheritedEncryption" | "lostEncryption">> {
-  if (sourceObject?.spec.encryption !== undefined)
-    return { inheritedEncryption: sourceObject.spec.encryption };
-  const within = { namespace: restore.metadata.namespace, signal };
+): Promise<EtcdBackupSchedule[]> {
+  const within = { namespace, signal };
   const { items } = await api.list<EtcdBackupSchedule>(resources.etcdBackupSchedules, within);
-  const clusters = [restore.spec.clusterRef.name, sourceObject?.spec.clusterRef.name];
-  const related = items.filter(({ spec }) => clusters.includes(spec.clusterRef.name));
-  const inheritedEncryption = related.find(({ spec }) => spec.encryption)?.spec.encryption;
-  if (inheritedEncryption !== undefined) return { inheritedEncryption };
-  const lost =
-    related.find(lacksEncryption) ??
-    [restore, sourceObject].find((it) => it && evidenceOfField(it, "spec.encryption"));
-  return lost ? { lostEncryption: `${lost.kind} ${lost.metadata.name}` } : {};
+  return items.filter(({ spec }) => spec.clusterRef.name === clusterRef.name);
 }
 
 async function findPreparing(

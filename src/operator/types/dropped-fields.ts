@@ -47,6 +47,7 @@ const newerFields = {
   "spec.storage.maxSize": { since: "0.8" },
   "spec.quotas": { since: "0.8" },
   "spec.pair": { since: "0.12", annotation: annotationPair },
+  "spec.sourceCluster": { since: "0.17" },
   "the source's target": {
     since: "0.3",
     annotation: annotationTargeted,

@@ -1,7 +1,7 @@
 /** Reads the `--storage` of a restore, which names a file or a folder. */
 
 import { KubeError } from "../../operator/runtime/index.ts";
-import type { SourceLocation } from "../../operator/types/index.ts";
+import { clusterOfFile, type SourceLocation } from "../../operator/types/index.ts";
 import { type CommandLine, listTimeoutMs } from "../commands/line.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { runListJob } from "./list-job.ts";
@@ -37,11 +37,12 @@ export async function locationOf(
   const parts = path.split("/");
   const above = parts.slice(0, -2).join("/");
   const lastTwo = parts.slice(-2).join("/");
+  const file = { ...locationAt(""), key: path };
   if (lastTwo === wanted) return folder(above);
+  if (clusterOfFile(path) !== undefined) return file;
   if (path === "" || given !== undefined) return folder(path);
   const isTargeted = targetFlags.some((name) => flags[name] !== undefined);
   const isFolder = uri.endsWith("/") || lineage !== undefined;
-  const file = { ...locationAt(""), key: path };
   if (!isFolder && parts.at(-1)?.includes(".")) return file;
   const request = { storage: locationAt(path), like: flags.like ?? target };
   const { backups } = await runListJob(

@@ -10,7 +10,9 @@ import { UsageError } from "../../cli/index.ts";
 import { orUndefined } from "../../operator/runtime/index.ts";
 import {
   annotationTargeted,
+  backedUpCluster,
   conditionOf,
+  droppedFrom,
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
@@ -19,14 +21,17 @@ import {
   type EtcdRestoreSpec,
   hasReason,
   hasTarget,
+  isExpectedSource,
   isFinal,
   isImportInTheWay,
+  isOwnName,
   lifeOf,
   type RestoreSettings,
   type RestoreSource,
   resources,
   restoredBy,
   restoreNamed,
+  sideOf,
   targetAnnotations,
   targetOf,
 } from "../../operator/types/index.ts";
@@ -38,6 +43,8 @@ import { checkNoFieldsDropped } from "../dropped-fields.ts";
 import { follow, type ProgressReporter } from "../follow.ts";
 import { refuseDuringImport } from "../import/advice.ts";
 import { durationText } from "../status/table.ts";
+import { type Copy, describeCopy, prepareCopy } from "./copy/copy.ts";
+import { applyPolicies } from "./copy/network-policies.ts";
 import { locationOf } from "./location.ts";
 import { checkExists, clusterPath, jobOf, storageOfVariable } from "./storage.ts";
 import { readTarget, targetFlags } from "./target.ts";
@@ -60,11 +67,10 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   const sourceObject = await readSourceObject(source, context);
   const settings = {
     source,
-    ...(sourceObject && settingsForChoice(sourceObject, source, flags)),
+    ...(sourceObject && source.scheduleRef && settingsForChoice(sourceObject, source, flags)),
     ...decryption,
     ...jobOf(flags),
   };
-  const templateName = sourceObject?.spec.clusterRef.name;
   if (sourceObject && "continuous" in sourceObject.spec && !hasTarget(source)) {
     stdout(
       "Restoring the newest archived state, which includes the latest mistakes. --to chooses an earlier time, and --backup one backup\n",
@@ -72,6 +78,9 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   }
   if (target !== undefined && !flags["in-place"])
     return correctFailedRestore(line, target, settings, context);
+  const copy = flags["in-place"]
+    ? undefined
+    : await findCopy(line, sourceObject?.spec.clusterRef.name, context);
   const { apiVersion, kind } = resources.etcdRestores;
   const marks = hasTarget(source) ? { annotations: targetAnnotations(source) } : {};
   const request = {
@@ -79,14 +88,17 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
     kind,
     metadata: { name: flags.name ?? timestampedName(cluster, clock), namespace, ...marks },
     spec: flags["in-place"]
-      ? inPlace(line, settings, target)
-      : await newCluster(line, settings, flags.like ?? templateName, context),
+      ? inPlace(line, settings, target, sourceObject, context)
+      : newCluster(line, settings, copy?.spec),
   };
   const create = (mode?: "dryRun") =>
     api.create<EtcdRestore>(resources.etcdRestores, request, undefined, mode);
-  if (hasTarget(source)) checkNoFieldsDropped(request, await create("dryRun"));
+  if (copy || droppedFrom(request, {}).length > 0)
+    checkNoFieldsDropped(request, await create("dryRun"));
+  if (copy) await applyPolicies(copy.policies, cluster, context);
   const { name } = (await create()).metadata;
   stdout(`EtcdRestore ${namespace}/${name} created\n`);
+  if (copy) stdout(describeCopy(copy, namespace));
   if (!flags.wait) return 0;
   return follow(resources.etcdRestores, name, restoreReporter, timeoutMs, context);
 }
@@ -204,7 +216,11 @@ async function sourceOf(line: CommandLine, context: CommandContext): Promise<Res
   }
   if (url !== undefined) return { location: await locationOf(url, line, context) };
   if (flags.backup === undefined) return { scheduleRef: { name: flags.schedule ?? "" } };
-  const surplus = (["source-cluster", "lineage"] as const).find((it) => flags[it] !== undefined);
+  // In place, --source-cluster also allows another cluster's backup.
+  const choosing = flags["in-place"]
+    ? (["lineage"] as const)
+    : (["source-cluster", "lineage"] as const);
+  const surplus = choosing.find((it) => flags[it] !== undefined);
   if (surplus)
     throw new UsageError(
       `remove --${surplus}: it chooses a backup of a --schedule or in a --storage`,
@@ -214,15 +230,15 @@ async function sourceOf(line: CommandLine, context: CommandContext): Promise<Res
 
 /**
  * Applies --lineage and --source-cluster to a schedule. `scheduleRef` has no fields for them, so the source
- * becomes a `location`, with the schedule's storage, private keys and Job settings. Undefined without those flags.
+ * becomes a `location`, with the schedule's storage, private keys and Job settings. Undefined if they choose nothing else.
  */
 function settingsForChoice(
   { metadata: { namespace = "" }, spec }: EtcdBackup | EtcdBackupSchedule,
   source: RestoreSource,
   { lineage, "source-cluster": given }: Flags,
 ): RestoreSettings | undefined {
-  if (lineage === undefined && given === undefined) return undefined;
   const cluster = clusterPath("--source-cluster", given ?? spec.clusterRef.name, namespace);
+  if (lineage === undefined && cluster === `${namespace}/${spec.clusterRef.name}`) return undefined;
   const location = { ...spec.destination, cluster, ...(lineage !== undefined && { lineage }) };
   const identitySecretRef = spec.encryption?.identitySecretRef;
   // The resources are left out, because a backup's Job needs far less memory than one that loads the data.
@@ -254,6 +270,8 @@ function inPlace(
   { cluster, flags }: CommandLine,
   settings: RestoreSettings,
   target: EtcdCluster | undefined,
+  sourceObject: EtcdBackup | EtcdBackupSchedule | undefined,
+  { namespace }: CommandContext,
 ): EtcdRestoreSpec {
   if (target === undefined) {
     throw new Refusal(`there is no EtcdCluster ${cluster}: omit --in-place to create it`);
@@ -262,60 +280,52 @@ function inPlace(
     if (flags[name] === undefined) continue;
     throw new UsageError(`remove --${name}: with --in-place the cluster keeps its own spec`);
   }
-  return { mode: "InPlace", clusterRef: { name: cluster }, ...settings };
+  const given = flags["source-cluster"];
+  const named = given === undefined ? undefined : clusterPath("--source-cluster", given, namespace);
+  const backedUp =
+    backedUpCluster(target, settings.source) ??
+    (sourceObject && `${namespace}/${sourceObject.spec.clusterRef.name}`);
+  if (!isExpectedSource(target, backedUp, named)) {
+    throw new Refusal(
+      `the source is a backup of ${backedUp}, and not of ${named ?? sideOf(target)}. Nothing was changed. Name another source, or give --source-cluster=${backedUp} to replace the data of ${cluster} with that cluster's`,
+    );
+  }
+  const consent = named !== undefined && !isOwnName(target, named) && { sourceCluster: named };
+  return { mode: "InPlace", clusterRef: { name: cluster }, ...settings, ...consent };
 }
 
-async function newCluster(
+/** Prepares a copy of --like or of the backed-up cluster. Undefined if the latter is gone or unknown. */
+async function findCopy(
   { cluster, flags }: CommandLine,
-  settings: RestoreSettings,
-  templateName: string | undefined,
+  backedUp: string | undefined,
   context: CommandContext,
-): Promise<EtcdRestoreSpec> {
-  const clusterSpec = await specFor(flags, templateName, context);
-  return { mode: "NewCluster", clusterRef: { name: cluster }, ...settings, clusterSpec };
-}
-
-/** Copies the spec of --like or of the backed-up cluster, and applies --replicas and --size. */
-async function specFor(
-  flags: Flags,
-  templateName: string | undefined,
-  context: CommandContext,
-): Promise<EtcdClusterSpec> {
-  const found = templateName === undefined ? undefined : await findCluster(templateName, context);
-  if (flags.like !== undefined && found === undefined) {
+): Promise<Copy | undefined> {
+  const name = flags.like ?? backedUp;
+  const original = name === undefined ? undefined : await findCluster(name, context);
+  if (flags.like !== undefined && original === undefined) {
     throw new Refusal(`there is no EtcdCluster ${flags.like} to copy the spec from`);
   }
-  const replicas = flags.replicas === undefined ? undefined : Number(flags.replicas);
-  if (replicas !== undefined && !Number.isInteger(replicas)) {
+  return original && prepareCopy(original, cluster, context);
+}
+
+/** Applies --replicas and --size to the copied spec. */
+function newCluster(
+  { cluster, flags }: CommandLine,
+  settings: RestoreSettings,
+  copied: EtcdClusterSpec | undefined,
+): EtcdRestoreSpec {
+  const replicas = Number(flags.replicas ?? copied?.replicas ?? 3);
+  if (!Number.isInteger(replicas)) {
     throw new UsageError(`set --replicas to a whole number; it is "${flags.replicas}"`);
   }
-  if (found === undefined) {
-    if (flags.size === undefined) {
-      throw new Refusal(
-        "the new cluster needs a spec: give --like=CLUSTER, or --size=8Gi and optionally --replicas=3. kubectl quoin backup list shows the size for each backup as VOLUME",
-      );
-    }
-    return { replicas: replicas ?? 3, storage: { size: flags.size } };
+  const size = flags.size ?? copied?.storage.size;
+  if (size === undefined) {
+    throw new Refusal(
+      "the new cluster needs a spec: give --like=CLUSTER, or --size=8Gi and optionally --replicas=3. kubectl quoin backup list shows the size for each backup as VOLUME",
+    );
   }
-  // Bootstrap, recovery consent, pause, hibernation, handover, pair, requests and aliases apply only to the original.
-  const {
-    bootstrap: _bootstrap,
-    quorumRecovery: _quorumRecovery,
-    paused: _paused,
-    hibernation: _hibernation,
-    handover: _handover,
-    pair: _pair,
-    restart: _restart,
-    leaderChange: _leaderChange,
-    serviceAliases: _serviceAliases,
-    storage,
-    ...rest
-  } = found.spec;
-  return {
-    ...rest,
-    ...(replicas === undefined ? {} : { replicas }),
-    storage: flags.size === undefined ? storage : { ...storage, size: flags.size },
-  };
+  const clusterSpec = { ...copied, replicas, storage: { ...copied?.storage, size } };
+  return { mode: "NewCluster", clusterRef: { name: cluster }, ...settings, clusterSpec };
 }
 
 /** The source's backup or schedule. Undefined for a location. Refuses an unknown name. */
@@ -337,6 +347,7 @@ export const inFlagTerms = (message: string): string =>
       "to a Secret, and name that in",
     )
     .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET")
+    .replaceAll("spec.sourceCluster: ", "--source-cluster=")
     .replaceAll("source.location.cluster: ", "--source-cluster=")
     .replaceAll("source.history: ", "--history=");
 

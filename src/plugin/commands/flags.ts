@@ -162,14 +162,14 @@ export const commandFlags = {
     ...inSection("The new cluster", [
       flag(
         "--like=NAME",
-        "copy the spec of this cluster (default: the cluster that was backed up)",
+        "copy the settings of this cluster, without its names and addresses (default: the cluster that was backed up)",
       ),
       ...sizes,
     ]),
     ...inSection("Finding and reading the backup", [
       flag(
         "--source-cluster=NAMESPACE/NAME",
-        "the cluster that was backed up (default: that of --schedule, or CLUSTER)",
+        "the cluster that was backed up (default: that of --schedule, or CLUSTER); --in-place needs it for a backup of another cluster",
       ),
       flag("--lineage=ID", "choose among unrelated clusters that had that name"),
       history,

@@ -13,7 +13,7 @@ import { selects } from "./selectors.ts";
 
 type NetworkPolicy = KubeObject<V1NetworkPolicySpec>;
 
-const networkPolicies: Resource = {
+export const networkPolicies: Resource = {
   group: "networking.k8s.io",
   apiVersion: "networking.k8s.io/v1",
   kind: "NetworkPolicy",

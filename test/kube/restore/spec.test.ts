@@ -50,6 +50,12 @@ const refusals: [what: string, name: string, spec: object, message: RegExp][] = 
     /remove safetyBackup/,
   ],
   [
+    "a consent for a new cluster",
+    "bad",
+    { mode: "NewCluster", clusterSpec: cluster, sourceCluster: "shop/other" },
+    /remove sourceCluster/,
+  ],
+  [
     "a cancelled new cluster",
     "bad",
     { mode: "NewCluster", clusterSpec: cluster, cancel: true },
@@ -77,6 +83,7 @@ test("the API server keeps what was asked for, and checks spec.bootstrap.restore
     ["kept", { revisionBump: 6 }],
     ["kept", { revisionBump: null }],
     ["kept", { skipHashCheck: true }],
+    ["kept", { sourceCluster: "shop/other" }],
     ["kept", { job: { scratchSize: "1Gi" } }],
     ["kept", { safetyBackup: { skip: true } }],
     ["fresh", { clusterSpec: { replicas: 3 } }],

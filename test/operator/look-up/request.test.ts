@@ -94,7 +94,10 @@ async function begin(restore: EtcdRestore, ...objects: KubeObject[]) {
 
 test("a location without a key is latched from the Job's report, before any safety backup", async () => {
   const location = { ...storage, cluster: "old/db", lineage: "x" };
-  const { command, later } = await begin(request({ source: { location } }), target);
+  const { command, later } = await begin(
+    request({ source: { location }, sourceCluster: "old/db" }),
+    target,
+  );
   assert.equal(command, "backup newest --cluster=old/db --lineage=x --s3-bucket=b --s3-prefix=p");
   const report = success({ ancestors: ["first"] });
   const { status, make, deletesLookUpJob } = later(5, { report });
@@ -182,34 +185,18 @@ test("an encrypted file without a private key fails with the Job's list of recip
   );
 });
 
-test("the safety backup gets the keys of the source, or of a schedule of either cluster", async () => {
-  const source = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
-  const restore = { ...request({ source: { backupRef: { name: "one" } } }), status: { source } };
-  const of = (name: string) => schedule({ clusterRef: { name }, ...keysOf(name) });
-  const plain = backup({ clusterRef: { name: "origin" } });
-  for (const [objects, wanted] of [
-    [[backup(keysOf("own")), of("demo")], "own"],
-    [[plain, of("unrelated"), schedule(), of("demo")], "demo"],
-    [[plain, of("unrelated"), of("origin")], "origin"],
-    [[plain, of("unrelated")], undefined],
-  ] as const) {
-    const { inheritedEncryption } = await observe(restore, target, ...objects);
-    assert.equal(inheritedEncryption?.identitySecretRef?.name, wanted);
-  }
-});
-
 test("a definition that would drop the safety backup's keys fails the restore", async () => {
   const outcome = async (make: EtcdBackup) => {
     const { options, written } = server([]);
     await act(request(), { status: {}, make }, options.logger, options, signal);
     return written;
   };
-  const encrypted = buildSafetyBackup(request(), undefined, keysOf("k").encryption);
+  const encrypted = buildSafetyBackup(request(), { destination: storage, ...keysOf("k") });
   assert.equal(encrypted.metadata.annotations?.["quoin.dev/encrypted"], "true");
   const [failed, ...more] = (await outcome(encrypted)) as EtcdRestore[];
   assert.deepEqual([failed?.status?.phase, more], ["Failed", []]);
   assert.match(failed?.status?.message ?? "", /has no spec.encryption/);
-  const plain = buildSafetyBackup(request());
+  const plain = buildSafetyBackup(request(), { destination: storage });
   assert.deepEqual(await outcome(plain), [plain]);
 });
 

@@ -1,3 +1,3 @@
 /** What the plugin needs to find the objects of backups. */
 
-export { labelBackupOf } from "./names.ts";
+export { componentSave, labelBackupOf } from "./names.ts";

@@ -3,6 +3,7 @@
 import { isEnded } from "../../backup/plan/backup.ts";
 import {
   advise,
+  backedUpCluster,
   conditionOf,
   type EtcdBackup,
   type EtcdCluster,
@@ -10,10 +11,12 @@ import {
   explain,
   explainStop,
   factsOf,
+  isExpectedSource,
   lifeOf,
 } from "../../types/index.ts";
 import { buildSafetyBackup, encryptionOf, isSafetyOf, safetyBackupName } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
+import { safetyStorage } from "./safety-storage.ts";
 import { inPhase } from "./status.ts";
 import { end, laterMs, type RestorePlan, soonMs, unchanged } from "./types.ts";
 
@@ -24,8 +27,8 @@ const skipSafety =
 export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan {
   const { restore, safety, now } = observed;
   const name = safetyBackupName(restore);
-  const proceed = (message: string, more: Partial<EtcdRestoreStatus> = {}): RestorePlan => ({
-    status: inPhase(restore, "Restoring", message, now, more),
+  const proceed = (message: string): RestorePlan => ({
+    status: inPhase(restore, "Restoring", message, now),
     requeueMs: soonMs,
   });
   if (restore.spec.safetyBackup?.skip === true)
@@ -46,35 +49,7 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
     return { status: inPhase(restore, phase, message, now), requeueMs: 2_000 };
   }
   if (noQuorumMs !== undefined) return withoutQuorum(observed);
-  if (safety === undefined) {
-    const encryption = encryptionOf(restore) ?? observed.inheritedEncryption;
-    const { uri = "" } = restore.status?.source ?? {};
-    if (encryption === undefined && uri.endsWith(".age")) {
-      return end(
-        observed,
-        "Failed",
-        `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists`,
-        unchanged,
-        advise`To go on, create a new EtcdRestore with spec.encryption.identitySecretRef`,
-      );
-    }
-    if (encryption === undefined && observed.lostEncryption !== undefined) {
-      return end(
-        observed,
-        "Failed",
-        `the safety backup would not be encrypted, because ${observed.lostEncryption} has lost its spec.encryption`,
-        unchanged,
-        advise`To go on, apply this operator's definitions, then create a new EtcdRestore with spec.encryption`,
-        advise`Or ${skipSafety}`,
-      );
-    }
-    const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
-    return {
-      status: status(message),
-      make: buildSafetyBackup(restore, observed.sourceJob, encryption),
-      requeueMs: soonMs,
-    };
-  }
+  if (safety === undefined) return begin(observed, cluster);
   if (!own) {
     const message = explainStop(
       `EtcdBackup ${name} exists and does not belong to this restore`,
@@ -98,6 +73,65 @@ export function safetyBackup(observed: ObservedRestore, cluster: EtcdCluster): R
     `safety backup ${name} is ${phase}${why === undefined ? "" : `: ${factsOf(why)}`}`,
   );
   return { status: status(message, progress ? { progress } : {}), requeueMs: 2_000 };
+}
+
+/** Creates the safety backup, unless it would expose the data. */
+function begin(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan {
+  const { restore, now } = observed;
+  const { uri = "" } = restore.status?.source ?? {};
+  const storage = safetyStorage(observed, cluster);
+  if (storage === undefined) return withoutStorage(observed, cluster);
+  const { encryption, lostKeys } = storage;
+  if ((encryption ?? encryptionOf(restore)) === undefined && uri.endsWith(".age")) {
+    return end(
+      observed,
+      "Failed",
+      `KeyMissing: ${uri} is encrypted, for the recipients that its manifest lists`,
+      unchanged,
+      advise`To go on, create a new EtcdRestore with spec.encryption.identitySecretRef`,
+    );
+  }
+  if (lostKeys !== undefined) {
+    return end(
+      observed,
+      "Failed",
+      `the safety backup would not be encrypted, because ${lostKeys.kind} ${lostKeys.metadata.name} has lost its spec.encryption`,
+      unchanged,
+      advise`To go on, apply this operator's definitions, then create a new EtcdRestore with spec.encryption`,
+      advise`Or ${skipSafety}`,
+    );
+  }
+  const name = safetyBackupName(restore);
+  const message = `backing up the current data of ${cluster.metadata.name} as ${name}`;
+  return {
+    status: inPhase(restore, "SafetyBackup", message, now, { safetyBackup: name }),
+    make: buildSafetyBackup(restore, storage),
+    requeueMs: soonMs,
+  };
+}
+
+function withoutStorage(observed: ObservedRestore, cluster: EtcdCluster): RestorePlan {
+  const { restore, now } = observed;
+  const { source, sourceCluster } = restore.spec;
+  const { location, uri } = restore.status?.source ?? {};
+  const { name } = cluster.metadata;
+  const why = `EtcdCluster ${name} has no backup schedule, and ${uri} is not one of its backups`;
+  // Only an operator before 0.17 has accepted such a source. Its restore is under way, and finishes.
+  if (!isExpectedSource(cluster, backedUpCluster(cluster, source, location?.key), sourceCluster)) {
+    const message = `no safety backup: ${why}`;
+    const { safetyBackup: _, ...status } = inPhase(restore, "Restoring", message, now);
+    return { status, requeueMs: soonMs };
+  }
+  return end(
+    observed,
+    "Failed",
+    "the safety backup has no storage of this cluster to go to",
+    why,
+    unchanged,
+    advise`To go on, give ${name} an EtcdBackupSchedule, and create a new EtcdRestore`,
+    advise`Or create one with spec.safetyBackup.destination`,
+    advise`Or ${skipSafety}`,
+  );
 }
 
 /** How long the members of an adopted cluster may take to start, as after a namespace restore. */

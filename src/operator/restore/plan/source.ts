@@ -13,7 +13,15 @@ import {
 } from "../../cluster/objects/index.ts";
 import type { Resolution } from "../../cluster/observe/index.ts";
 import { lookUp } from "../../cluster/plan/index.ts";
-import { advise, type EtcdCluster, type ResolvedSource } from "../../types/index.ts";
+import {
+  advise,
+  backedUpCluster,
+  type EtcdCluster,
+  isExpectedSource,
+  manualRemedy,
+  type ResolvedSource,
+  sideOf,
+} from "../../types/index.ts";
 import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
@@ -40,6 +48,8 @@ const msSince = (time: string | undefined, now: string): number =>
  */
 export function findSource(observed: ObservedRestore): RestorePlan {
   const { restore, resolution, lookUpCluster, now } = observed;
+  const rejection = rejectOtherCluster(observed);
+  if (rejection !== undefined) return rejection;
   if (resolution?.kind === "found") return latchSource(observed, resolution);
   if (resolution?.kind === "search" && lookUpCluster !== undefined) {
     return searchStorage(observed, resolution.search, lookUpCluster);
@@ -57,12 +67,36 @@ export function findSource(observed: ObservedRestore): RestorePlan {
   return end(observed, "Failed", what, tryAgain);
 }
 
+/** `key` is that of the backup, once it is found. A location shows its cluster before that. */
+function rejectOtherCluster(observed: ObservedRestore, key?: string): RestorePlan | undefined {
+  const { restore, cluster } = observed;
+  const { mode, source, sourceCluster } = restore.spec;
+  if (mode !== "InPlace" || cluster === undefined) return undefined;
+  const backedUp = backedUpCluster(cluster, source, key);
+  if (isExpectedSource(cluster, backedUp, sourceCluster)) return undefined;
+  const { name } = cluster.metadata;
+  const replace = manualRemedy(
+    `create a new EtcdRestore with spec.sourceCluster: ${backedUp}`,
+    `the present data of ${name}`,
+  );
+  return end(
+    observed,
+    "Rejected",
+    `the source is a backup of ${backedUp}, and not of ${sourceCluster ?? sideOf(cluster)}`,
+    unchanged,
+    advise`If that is a mistake, create a new EtcdRestore with another source`,
+    advise`To give ${name} the data of ${backedUp}, ${replace}`,
+  );
+}
+
 function latchSource(
   observed: ObservedRestore,
   { source, takenAt, warning }: Extract<Resolution, { kind: "found" }>,
 ): RestorePlan {
   const { restore, cluster, lookUpJob, now } = observed;
   const isNew = restore.spec.mode === "NewCluster";
+  const rejection = rejectOtherCluster(observed, source.location.key);
+  if (rejection !== undefined) return rejection;
   const isLater = takenAt && msSince(restore.metadata.creationTimestamp, takenAt) > sourceMsMax;
   if (!isNew && lookUpJob !== undefined && isLater) {
     return end(

@@ -1199,6 +1199,11 @@ export interface EtcdRestoreSpec {
   /** The backup to restore. Set exactly one of backupRef, scheduleRef and location. */
   readonly source: RestoreSource;
   /**
+   * For mode InPlace. Allows a backup of this other cluster, as NAMESPACE/NAME. By default only the
+   * backups of the cluster itself and of its pair are allowed. It does not choose the backup.
+   */
+  readonly sourceCluster?: string;
+  /**
    * Added to the restored revision, so that no client sees one revision with two contents. After an
    * earlier restore, a replay of the archive counts from the highest stored revision. Default
    * 1000000000.
@@ -1206,7 +1211,7 @@ export interface EtcdRestoreSpec {
   readonly revisionBump?: number;
   /**
    * The keys of a backup that is encrypted with age. The default is the encryption of the source's
-   * EtcdBackup. The safety backup is encrypted with the same keys.
+   * EtcdBackup. The safety backup gets them too, unless a schedule of the cluster uses its storage.
    */
   readonly encryption?: BackupEncryption;
   /**
@@ -1225,7 +1230,10 @@ export interface EtcdRestoreSpec {
   readonly safetyBackup?: {
     /** Restores without that backup. */
     readonly skip?: boolean;
-    /** Where the safety backup is stored. The default is the storage of the source. */
+    /**
+     * Where the safety backup is stored. The default is the source's storage if that is the
+     * cluster's own, and otherwise the destination of the cluster's schedule.
+     */
     readonly destination?: BackupDestination;
   };
 }

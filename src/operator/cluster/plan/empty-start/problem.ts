@@ -87,7 +87,7 @@ export function restoreFlags(
       ? { schedule, identity: ownKeys ? undefined : identity }
       : {
           storage: storageUri(storage, key ?? folder.cluster),
-          "source-cluster": history && folder.cluster !== sideOf(cluster) && folder.cluster,
+          "source-cluster": folder.cluster !== sideOf(cluster) && folder.cluster,
           ...accessFlags(storage),
           identity,
           "service-account": settings.job?.serviceAccountName,
