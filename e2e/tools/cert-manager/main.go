@@ -1,4 +1,4 @@
-// Runs cert-manager's controllers for SelfSigned and CA Issuers, without webhook, cainjector and ACME.
+// Runs cert-manager's controllers for SelfSigned and CA issuers, without webhook, cainjector and ACME.
 // The Go proxy serves the module with these controllers, but not the module with cert-manager's main
 // program.
 //
@@ -26,6 +26,7 @@ import (
 	"github.com/cert-manager/cert-manager/pkg/controller/certificates/requestmanager"
 	"github.com/cert-manager/cert-manager/pkg/controller/certificates/revisionmanager"
 	"github.com/cert-manager/cert-manager/pkg/controller/certificates/trigger"
+	"github.com/cert-manager/cert-manager/pkg/controller/clusterissuers"
 	"github.com/cert-manager/cert-manager/pkg/controller/issuers"
 	_ "github.com/cert-manager/cert-manager/pkg/issuer/ca"
 	_ "github.com/cert-manager/cert-manager/pkg/issuer/selfsigned"
@@ -35,6 +36,7 @@ var names = []string{
 	approver.ControllerName, ca.CRControllerName, selfsigned.CRControllerName, issuing.ControllerName,
 	keymanager.ControllerName, readiness.ControllerName, requestmanager.ControllerName,
 	revisionmanager.ControllerName, trigger.ControllerName, issuers.ControllerName,
+	clusterissuers.ControllerName,
 }
 
 func main() {
