@@ -50,9 +50,9 @@ networkPolicy:
   # Who may connect to port 2379, as peers of a NetworkPolicy. The default is every pod of this namespace.
   clients:
     - podSelector: {}
-  # The operator's pods. The default admits their label in any namespace, so name the operator's namespace if you know it.
+  # The operator's pods. Change the namespace if the operator runs in another one.
   operator:
-    - namespaceSelector: {}
+    - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: quoin-system}}
       podSelector: {matchLabels: {app.kubernetes.io/name: quoin-operator}}
   # Who may read the metrics on port 2381.
   metrics: []

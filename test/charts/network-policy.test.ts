@@ -37,7 +37,8 @@ interface Policy {
 /** A pod, or without labels a server outside Kubernetes. */
 interface End {
   readonly labels?: Labels | undefined;
-  readonly isElsewhere?: boolean;
+  /** Only for a pod outside the policies' namespace. */
+  readonly namespace?: string;
   /** A server's address, as a block of one. */
   readonly cidr?: string;
 }
@@ -46,11 +47,13 @@ const selects = ({ matchLabels = {}, matchExpressions = [] }: Selector, labels: 
   Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
   matchExpressions.every((e) => e.values.includes(labels[e.key] ?? "") === (e.operator === "In"));
 
-const isPeer = (peer: Peer, { labels, isElsewhere, cidr }: End): boolean =>
+const isPeer = (peer: Peer, { labels, namespace, cidr }: End): boolean =>
   peer.ipBlock
     ? peer.ipBlock.cidr === cidr
     : labels !== undefined &&
-      (!isElsewhere || !!peer.namespaceSelector) &&
+      (peer.namespaceSelector
+        ? selects(peer.namespaceSelector, { "kubernetes.io/metadata.name": namespace ?? "ops" })
+        : namespace === undefined) &&
       selects(peer.podSelector ?? {}, labels);
 
 function allows(policies: readonly Policy[], from: End, to: End, port: number): boolean {
@@ -98,14 +101,15 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
     End,
   ];
   const deployment = (await render("quoin", {})).get("Deployment r-quoin-operator");
-  const operator = { labels: deployment?.spec.template.metadata.labels, isElsewhere: true };
+  const operator = { labels: deployment?.spec.template.metadata.labels, namespace: "quoin-system" };
   const open = (from: End, to: End): number[] =>
     [53, 443, 2379, 2380, 2381, 5353, 8080].filter((port) => allows(policies, from, to, port));
   assert.deepEqual(open(member, {}), [53, 5353]);
   assert.deepEqual(open(member, member), [2380]);
   for (const client of [operator, saveJob, { labels: { app: "shop" } }])
     assert.deepEqual(open(client, member), [2379]);
-  for (const other of [seedJob, { labels: {} }]) assert.deepEqual(open(other, member), []);
+  for (const other of [seedJob, { labels: {} }, { ...operator, namespace: "tenant" }])
+    assert.deepEqual(open(other, member), []);
   const { spec } = buildArchiver({ schedule: schedule(), cluster: cluster(), defaultImage: "" });
   const archiver = { labels: spec?.template.metadata?.labels };
   assert.deepEqual(open(archiver, member), [2379]);
@@ -155,6 +159,17 @@ test("a misplaced field is refused, since it would allow everything, and a null 
   await assert.rejects(policies({ clients: [{ podSelector: { app: "b" } }] }), /'app' not allowed/);
   await assert.rejects(policies({ storage: [{ port: 9000 }] }), /'port' not allowed/);
   assert.deepEqual(await policies({ clients: null }), await policies({ clients: [] }));
+});
+
+test("the operator's label from every namespace, which --reuse-values keeps, is refused", {
+  skip,
+}, async () => {
+  const podSelector = { matchLabels: { "app.kubernetes.io/name": "quoin-operator" } };
+  const operator = [{ namespaceSelector: {}, podSelector }];
+  const withPolicies = (enabled: boolean) =>
+    render("etcd-cluster", { networkPolicy: { enabled, operator } });
+  await assert.rejects(withPolicies(true), /namespace in networkPolicy.operator/);
+  await withPolicies(false);
 });
 
 test("the policies outlive helm uninstall only if the members may", { skip }, async () => {

@@ -1,5 +1,10 @@
 {{- with .Values.networkPolicy }}
 {{- if .enabled }}
+{{- /* An upgrade with --reuse-values keeps this default of earlier charts. */}}
+{{- $anywhere := dict "namespaceSelector" dict "podSelector" (dict "matchLabels" (dict "app.kubernetes.io/name" "quoin-operator")) }}
+{{- if has $anywhere (default list .operator) }}
+  {{- fail "name the operator's namespace in networkPolicy.operator: it admits the operator's label from every namespace, and any pod can have that label. For an operator in quoin-system, leave the value out, and upgrade with --reset-then-reuse-values in place of --reuse-values" }}
+{{- end }}
 {{- $name := default $.Release.Name $.Values.name }}
 {{- $members := dict "matchLabels" (dict "quoin.dev/cluster" $name "quoin.dev/component" "member") }}
 {{- $backups := dict "matchLabels" (dict "quoin.dev/backup-of" $name) }}
