@@ -969,8 +969,8 @@ spec:
                       properties:
                         endpoints:
                           description: >-
-                            The old members' client URLs, such as http://etcd-0.etcd-headless.shop.svc:2379. The operator must be able
-                            to reach them. Mode Join needs one for each member.
+                            The old members' client URLs, such as http://etcd-0.etcd-headless.shop.svc:2379. Each must be a pod of this
+                            namespace, or a host in the operator's untrustedNamespaces.allowedImportHosts. Mode Join needs one for each member.
                           type: array
                           minItems: 1
                           maxItems: 7
@@ -2111,6 +2111,21 @@ spec:
                   properties:
                     loadBalancers: {type: array, maxItems: 64, items: {type: string}}
                     nodes: {type: array, maxItems: 64, items: {type: string}, description: "For type NodePort, the nodes on which members run or ran."}
+                grants:
+                  description: >-
+                    The ClusterIssuers, Service types and endpoints of an import that the cluster was allowed to use.
+                    It keeps them if the operator's untrustedNamespaces no longer allows them.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: object
+                    required: [field, value]
+                    properties:
+                      field:
+                        type: string
+                        description: The field of the spec.
+                        enum: [tls.client.issuerRef, tls.peer.issuerRef, clientService.type, memberServices.type, bootstrap.import.endpoints]
+                      value: {type: string, description: "An issuer as Kind.group/name, a type or a URL."}
                 clusterID: {type: string, description: "Hexadecimal. A restore or a recovery changes it."}
                 clusterToken: {type: string, description: "The initial-cluster-token, which identifies the cluster's volumes."}
                 seed: {type: string, description: "The member that formed the cluster."}

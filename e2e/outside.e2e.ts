@@ -24,7 +24,9 @@ import {
   Writers,
 } from "./rig/index.ts";
 
-const namespace = useNamespace("outside");
+const namespace = useNamespace("outside", undefined, [
+  "--allowed-service-types=NodePort,LoadBalancer",
+]);
 const cluster = new TestCluster(namespace, "open");
 const folder = mkdtempSync(join(tmpdir(), "quoin-e2e-outside-"));
 after(() => rmSync(folder, { recursive: true }));

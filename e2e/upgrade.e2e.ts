@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import { firstRelease, latestRelease } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type StatefulSet } from "../src/operator/types/index.ts";
+import { keepsGrants, losesGrants, startCompanyIssuer, unlistedSpec } from "./parts/grants.ts";
 import {
   condition,
   createNamespace,
@@ -43,6 +44,7 @@ type Release = ReturnType<typeof clustersOf>;
 const first = clustersOf(firstRelease, "e2e-upgrade");
 const latest = clustersOf(latestRelease, "e2e-upgrade-latest");
 const full = new TestCluster(first.namespace, "nearly-full");
+const unlisted = new TestCluster(latest.namespace, "unlisted");
 const clusters = [...first.all, full, ...latest.all];
 
 const mebibyte = 1 << 20;
@@ -58,6 +60,7 @@ const noTls = { client: { mode: "Disabled" }, peer: { mode: "Disabled" } };
 /** The image of each release. */
 const images = new Map<Release, string>();
 const recorded = new Map<TestCluster, Awaited<ReturnType<typeof stateOf>>>();
+let issuer: AsyncDisposable | undefined;
 
 before(async () => {
   await Promise.all([
@@ -69,8 +72,12 @@ before(async () => {
   ]);
   // The first release requests no CPU. On a busy machine the latest release's members would starve its own.
   await requestCpuByDefault(first.namespace);
+  issuer = await startCompanyIssuer();
 });
-after(() => Promise.all([first, latest].map(({ namespace }) => deleteNamespace(namespace))));
+after(async () => {
+  await using _issuer = issuer;
+  await Promise.all([first, latest].map(({ namespace }) => deleteNamespace(namespace)));
+});
 
 async function loadImageOf(release: Release): Promise<void> {
   images.set(release, await loadRelease(release.commit));
@@ -116,11 +123,11 @@ test(
 );
 
 test(
-  "the latest release makes clusters: plain, with TLS, with auth and paused",
+  "the latest release makes clusters: plain, with TLS, with auth, paused, and with a ClusterIssuer",
   on(latest.secure, async () => {
     await install(latest);
-    await createAll(latest);
-    await record(latest, latest.all);
+    await Promise.all([createAll(latest), create(unlisted, 1, unlistedSpec)]);
+    await record(latest, [...latest.all, unlisted]);
     for (const cluster of latest.all) assert.ok(recorded.get(cluster)?.podDefaults);
   }),
 );
@@ -161,6 +168,25 @@ for (const cluster of clusters) {
     }),
   );
 }
+
+test(
+  "a ClusterIssuer and load balancers stay with their cluster, which warns, until it is deleted",
+  on(unlisted, async () => {
+    await isTakenOver(unlisted);
+    await keepsGrants(unlisted);
+    const { pods, sets } = recorded.get(unlisted) ?? {};
+    const now = await stateOf(unlisted);
+    assert.deepEqual(
+      now.pods.filter(({ uid }) => uid === pods?.[0]?.uid),
+      pods,
+    );
+    assert.deepEqual(
+      now.sets.filter(({ uid }) => uid === sets?.[0]?.uid),
+      sets,
+    );
+    await losesGrants(unlisted);
+  }),
+);
 
 test(
   "the nearly full cluster keeps its quota and gets a warning",

@@ -258,7 +258,7 @@ const layersByFolder = {
   "operator/cluster/plan": [
     ["types.ts", "intent"],
     ["facts"],
-    ["job.ts", "apply.ts", "pod-spec.ts", "pod-waits.ts", "update"],
+    ["job.ts", "apply.ts", "grants.ts", "pod-spec.ts", "pod-waits.ts", "update"],
     ["spec.ts", "services.ts", "seed", "tls"],
     ["access.ts", "members"],
     ["sizes", "import"],

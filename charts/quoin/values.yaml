@@ -21,14 +21,19 @@ serverImage: ""
 # each instead of a ClusterRole. Two operators must not serve the same namespace.
 watchNamespaces: []
 
-# Turn this on if not everyone who writes Quoin's resources administers this Kubernetes. Imports then
-# stay in their cluster's namespace, and these lists apply. See docs/security.md#untrusted-namespaces.
+# What the writers of Quoin's resources may use beyond their namespace. See docs/security.md#untrusted-namespaces.
 untrustedNamespaces:
-  enabled: false
+  # false allows everything. It is only for a Kubernetes in which every writer is an administrator.
+  enabled: true
   # Names of ClusterIssuers, or Kind.group/name for an external issuer. cert-manager's Issuers are always allowed.
   allowedClusterIssuers: []
   # NodePort, LoadBalancer or both. ClusterIP is always allowed.
   allowedServiceTypes: []
+  # Names or addresses in an import's endpoints. Pods of the cluster's namespace are always allowed.
+  allowedImportHosts: []
+
+# Do not set this. It shows the chart that --reuse-values has not replaced its defaults by older ones.
+defaultsVersion: 1
 
 # One replica is the leader. The others are on standby.
 replicas: 2

@@ -3,17 +3,21 @@
 import { after, before, type TestContext } from "node:test";
 import { createNamespace, deleteNamespace, type TestCluster } from "./cluster.ts";
 import { isSideBySide, kubectl } from "./environment.ts";
-import { installOperator, installOwnOperator, operatorLog } from "./operator.ts";
+import { currentManifest, installOperator, installOwnOperator, operatorLog } from "./operator.ts";
 
 /**
  * Installs the operator, creates the namespace `e2e-NAME`, and deletes it after the tests. Call it
  * once in a file. Put other setup into `prepare`: node:test runs a file's `before` hooks
  * concurrently, so a second hook could run before the namespace exists.
  */
-export function useNamespace(name: string, prepare?: () => Promise<void>): string {
+export function useNamespace(
+  name: string,
+  prepare?: () => Promise<void>,
+  operatorFlags: readonly string[] = [],
+): string {
   const namespace = `e2e-${name}`;
   before(async () => {
-    await prepareNamespace(namespace);
+    await prepareNamespace(namespace, operatorFlags);
     await prepare?.();
   });
   after(() => deleteNamespace(namespace));
@@ -21,9 +25,14 @@ export function useNamespace(name: string, prepare?: () => Promise<void>): strin
 }
 
 /** Creates the namespace and an operator for it. A namespace of that name is deleted first. */
-export async function prepareNamespace(namespace: string): Promise<void> {
+export async function prepareNamespace(
+  namespace: string,
+  operatorFlags: readonly string[] = [],
+): Promise<void> {
   await createNamespace(namespace);
-  await (isSideBySide ? installOwnOperator(namespace) : installOperator());
+  await (isSideBySide
+    ? installOwnOperator(namespace, operatorFlags)
+    : installOperator(currentManifest(operatorFlags)));
 }
 
 /** Wraps a test body, so that a failure includes the cluster's state. */

@@ -17,11 +17,12 @@ let namespace = systemNamespace;
 /** With E2E_TLS=Disabled, clusters that set no mode use no TLS. */
 const defaultTls = process.env["E2E_TLS"] ?? "Operator";
 
-/** install.yaml with the image under test. */
-const currentManifest = (): string =>
+/** install.yaml with the image under test, and with these further flags of the operator. */
+export const currentManifest = (flags: readonly string[] = []): string =>
   readFileSync(join(root, "manifests", "install.yaml"), "utf8")
     .replaceAll("quoin:dev", image)
-    .replaceAll("--default-tls=Operator", `--default-tls=${defaultTls}`);
+    .replaceAll("--default-tls=Operator", `--default-tls=${defaultTls}`)
+    .replace(/^( +- )--leader-elect$/m, ["$&", ...flags].join("\n$1"));
 
 /** Applies install.yaml, or the given text of one, and waits until an operator leads. */
 export async function installOperator(
@@ -37,9 +38,9 @@ export async function installOperator(
  * The operator of install.yaml, moved into this namespace and serving only it. A file can kill it while
  * other files run. It is deleted with the namespace.
  */
-export async function installOwnOperator(own: string): Promise<void> {
+export async function installOwnOperator(own: string, flags: readonly string[]): Promise<void> {
   namespace = own;
-  const manifest = currentManifest()
+  const manifest = currentManifest(flags)
     .replaceAll(systemNamespace, own)
     .replace(/^kind: ClusterRoleBinding\nmetadata:\n {2}name: \S+/gm, `$&-${own}`)
     .replace(/^( +- )--leader-elect$/m, `$&\n$1--watch-namespaces=${own}`);

@@ -1,5 +1,5 @@
 # One load balancer for the cluster and one for each member, with DNS records from external-dns.
-# See docs/external-access.md.
+# The operator needs LoadBalancer in untrustedNamespaces.allowedServiceTypes. See docs/external-access.md.
 apiVersion: quoin.dev/v1alpha1
 kind: EtcdCluster
 metadata:

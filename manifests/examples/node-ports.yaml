@@ -1,5 +1,6 @@
 # DNS records for a load balancer that Kubernetes does not manage. It forwards the node ports below
-# to the nodes. external-dns needs --source=crd. See docs/external-access.md.
+# to the nodes. external-dns needs --source=crd.
+# The operator needs NodePort in untrustedNamespaces.allowedServiceTypes. See docs/external-access.md.
 apiVersion: quoin.dev/v1alpha1
 kind: EtcdCluster
 metadata:

@@ -1,4 +1,5 @@
 /** Command line of `quoin operator`. */
+import { isIPv6 } from "node:net";
 import {
   Flags,
   flag,
@@ -31,8 +32,8 @@ export interface OperatorOptions {
   /** Who chooses the user and group of new clusters' pods. Auto: Assigned on OpenShift, else Fixed. */
   readonly podIds: (typeof podIdModes)[number];
   /**
-   * Set by --untrusted-namespaces: the issuers and Service types that the authors of EtcdClusters
-   * may use.
+   * What the authors of EtcdClusters may use. Absent with --untrusted-namespaces=false, which allows
+   * everything.
    */
   readonly confinement?: Confinement;
   readonly logLevel: "debug" | "info" | "warn" | "error";
@@ -78,7 +79,7 @@ export const operatorFlags = [
   ...inSection("Untrusted namespaces", [
     flag(
       "--untrusted-namespaces=true|false",
-      "confine imports to the cluster's namespace, and allow only the listed ClusterIssuers and Service types (default false)",
+      "allow only the ClusterIssuers, Service types and hosts of imports that the next flags list (default true)",
       { whenBare: "true" },
     ),
     flag(
@@ -86,6 +87,10 @@ export const operatorFlags = [
       "names of ClusterIssuers, or Kind.group/name for an external issuer (default none)",
     ),
     flag("--allowed-service-types=A,B", "NodePort, LoadBalancer or both (default: only ClusterIP)"),
+    flag(
+      "--allowed-import-hosts=A,B",
+      "names or addresses that an import may have in its endpoints (default: only pods of the cluster's namespace)",
+    ),
   ]),
   ...inSection("The process", [
     flag("--leader-elect=true|false", "elect one active replica (default true)", {
@@ -150,11 +155,16 @@ const listOf = (text = ""): string[] => text.split(",").filter((it) => it !== ""
 function confinementOf(values: Given): Pick<OperatorOptions, "confinement"> {
   const issuers = "allowed-cluster-issuers";
   const types = "allowed-service-types";
-  const given = values["untrusted-namespaces"] ?? "false";
+  const hosts = "allowed-import-hosts";
+  const given = values["untrusted-namespaces"] ?? "true";
   if (oneOf("untrusted-namespaces", given, booleans) === "false") {
-    const uselessFlag = ([issuers, types] as const).find((name) => values[name] !== undefined);
+    const uselessFlag = ([issuers, types, hosts] as const).find(
+      (name) => values[name] !== undefined,
+    );
     if (uselessFlag === undefined) return {};
-    throw new UsageError(`add --untrusted-namespaces: without it, --${uselessFlag} limits nothing`);
+    throw new UsageError(
+      `remove --${uselessFlag}: with --untrusted-namespaces=false it limits nothing`,
+    );
   }
   const clusterIssuers = listOf(values[issuers]);
   const bad = clusterIssuers.find((it) => !/^([A-Za-z0-9]+\.[-a-z0-9.]+\/)?[-a-z0-9.]+$/.test(it));
@@ -162,7 +172,17 @@ function confinementOf(values: Given): Pick<OperatorOptions, "confinement"> {
     throw new UsageError(`list names or Kind.group/name in --${issuers}; it has "${bad}"`);
   }
   const allowed = listOf(values[types]).map((it) => oneOf(types, it, serviceTypes));
-  return { confinement: { clusterIssuers, serviceTypes: allowed } };
+  const importHosts = listOf(values[hosts]).map(importHost);
+  return { confinement: { clusterIssuers, serviceTypes: allowed, importHosts } };
+}
+
+/** In the form that a parsed URL gives it, without the brackets of an IPv6 address. */
+function importHost(text: string): string {
+  if (isIPv6(text)) return new URL(`http://[${text}]`).hostname.slice(1, -1);
+  if (/^[-a-z0-9.]+$/i.test(text)) return text.toLowerCase().replace(/\.$/, "");
+  throw new UsageError(
+    `list names or addresses without a port in --allowed-import-hosts; it has "${text}"`,
+  );
 }
 
 function domainFlag(value: string): string {

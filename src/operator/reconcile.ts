@@ -33,10 +33,7 @@ export interface ControllerOptions {
   readonly metrics: OperatorMetrics;
   readonly defaultImage: string;
   readonly defaultTls: TlsMode;
-  /**
-   * Set with --untrusted-namespaces: the issuers and Service types that the authors of EtcdClusters
-   * may use.
-   */
+  /** What the authors of EtcdClusters may use. Undefined if everything is allowed. */
   readonly confinement?: Confinement | undefined;
   readonly platform: Platform;
   /** Milliseconds for which this process is certain to hold the leader lease. */

@@ -26,13 +26,29 @@ test("the operator is told a DNS domain only on request", { skip }, async () => 
   assert.match(await operatorFlags({ clusterDomain: "corp.test" }), /--cluster-domain=corp.test/);
 });
 
-test("namespaces are untrusted only on request", { skip }, async () => {
+test("namespaces are untrusted unless the values say otherwise", { skip }, async () => {
   const flags = (untrustedNamespaces: object | null) => operatorFlags({ untrustedNamespaces });
-  for (const off of [{}, null]) assert.doesNotMatch(await flags(off), /--untrusted|--allowed/);
-  const lists = { allowedClusterIssuers: ["a", "K.b.io/c"], allowedServiceTypes: ["NodePort"] };
+  for (const on of [{}, null, { enabled: null }])
+    assert.match(await flags(on), /--untrusted-namespaces=true --workers/);
+  const lists = {
+    allowedClusterIssuers: ["a", "K.b.io/c"],
+    allowedServiceTypes: ["NodePort"],
+    allowedImportHosts: ["etcd.example", "2001:db8::"],
+  };
   assert.match(
-    await flags({ enabled: true, ...lists }),
-    /--untrusted-namespaces --allowed-cluster-issuers=a,K.b.io\/c --allowed-service-types=NodePort /,
+    await flags(lists),
+    /=true --allowed-cluster-issuers=a,K.b.io\/c --allowed-service-types=NodePort --allowed-import-hosts=etcd.example,2001:db8:: /,
+  );
+  assert.match(await flags({ enabled: false, ...lists }), /--untrusted-namespaces=false --workers/);
+});
+
+test("an earlier chart's default, which --reuse-values keeps, trusts no namespace", {
+  skip,
+}, async () => {
+  const untrustedNamespaces = { enabled: false, allowedImportHosts: ["etcd.example"] };
+  assert.match(
+    await operatorFlags({ defaultsVersion: null, untrustedNamespaces }),
+    /--untrusted-namespaces=true --allowed-import-hosts=etcd.example /,
   );
 });
 

@@ -25,6 +25,7 @@ test("parseOptions() has defaults, takes flags and the pod's variables", () => {
     serverImage: "quoin:dev",
     defaultTls: "Operator",
     clusterDomain: "",
+    confinement: { clusterIssuers: [], serviceTypes: [], importHosts: [] },
     podIds: "Auto",
     logLevel: "info",
     workers: 4,

@@ -111,6 +111,7 @@ fields:
   services.member: {note: Absent while none is assigned.}
   status.externalAddresses: {name: ExternalAddresses}
   externalAddresses.nodes: {note: The newest first.}
+  status.grants: {name: ClusterGrant, note: Absent only in the status of an older operator or CRD.}
   status.clusterID: {note: Latched when the cluster first answers. After that the cluster is never bootstrapped again.}
   status.seed: {note: Latched before anything is made.}
   status.startedEmpty: {note: "It is a digest, so that the operator notices a changed source and searches again."}

@@ -51,8 +51,10 @@ export async function runE2eFiles(files: readonly string[], run: Run): Promise<v
   if (plan.every(({ jobs }) => jobs.length === 0)) return;
   const failedBefore = run.tally.counts.failed;
   try {
-    const moreTools =
-      run.size === "all" ? ["registry", "flux-apply", "kubeadm", "kube-router"] : [];
+    const moreTools = [
+      ...(run.size === "all" ? ["registry", "flux-apply", "kubeadm", "kube-router"] : []),
+      ...(files.includes("e2e/upgrade.e2e.ts") ? ["cert-manager"] : []),
+    ];
     const commits = files.flatMap((file) => commitsByFile[file] ?? []);
     Object.assign(process.env, await startCluster(moreTools, commits, run.signal));
     for (const { round, jobs } of plan) {

@@ -50,6 +50,15 @@ readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end -}}
 
+{{/*
+"true" or "false". An upgrade with --reuse-values keeps an earlier chart's default enabled=false, which
+nobody has chosen. Such values have no defaultsVersion.
+*/}}
+{{- define "quoin.isUntrusted" -}}
+{{- $values := default dict .Values.untrustedNamespaces -}}
+{{- or (ne (toString $values.enabled) "false") (not (hasKey .Values "defaultsVersion")) -}}
+{{- end -}}
+
 {{/* Flags the operator and its check share. */}}
 {{- define "quoin.scopeArgs" -}}
 {{- with .Values.watchNamespaces }}

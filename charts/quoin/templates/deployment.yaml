@@ -68,13 +68,16 @@ spec:
             {{- if ne (default "Auto" .Values.podIds) "Auto" }}
             - --pod-ids={{ .Values.podIds }}
             {{- end }}
-            {{- if (.Values.untrustedNamespaces).enabled }}
-            - --untrusted-namespaces
-            {{- with .Values.untrustedNamespaces.allowedClusterIssuers }}
+            - --untrusted-namespaces={{ include "quoin.isUntrusted" . }}
+            {{- if eq (include "quoin.isUntrusted" .) "true" }}
+            {{- with (.Values.untrustedNamespaces).allowedClusterIssuers }}
             - --allowed-cluster-issuers={{ join "," . }}
             {{- end }}
-            {{- with .Values.untrustedNamespaces.allowedServiceTypes }}
+            {{- with (.Values.untrustedNamespaces).allowedServiceTypes }}
             - --allowed-service-types={{ join "," . }}
+            {{- end }}
+            {{- with (.Values.untrustedNamespaces).allowedImportHosts }}
+            - {{ printf "--allowed-import-hosts=%s" (join "," .) | quote }}
             {{- end }}
             {{- end }}
             - --workers={{ .Values.workers }}

@@ -36,6 +36,7 @@ const sampleLatches = {
   podDefaults: 1,
   resilienceDefaults: 1,
   memoryRequestMiB: 1,
+  grants: [],
 } as const satisfies LatchSet;
 
 /** The fields that the CRD has to keep before this plan is carried out. */
@@ -92,6 +93,7 @@ export function isStoredAs(
   if (indexesAndSizesDue) return isDeepStrictEqual(built, stored);
   const ignored = {
     ...(stored?.problems === undefined && { problems: undefined }),
+    ...(stored?.grants === undefined && { grants: undefined }),
     ...(stored?.backups === undefined && addedWithBackups),
   };
   return isDeepStrictEqual({ ...built, ...ignored }, { ...stored, ...ignored });

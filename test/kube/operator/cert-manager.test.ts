@@ -40,7 +40,7 @@ test("cert-manager's definition takes the Certificates, and their Secrets are us
   skip: skip || noDefinition,
 }, async () => {
   for (const object of definitions("certificates")) await applyObject(object);
-  await using _operator = startOperator();
+  await using _operator = startOperator(["--allowed-cluster-issuers=company"]);
   const issuerRef = { name: "company", kind: "ClusterIssuer" };
   const side = { mode: "CertManager", issuerRef };
   await api.create(resources.etcdClusters, make("managed", { tls: { client: side, peer: side } }));

@@ -21,7 +21,7 @@ import { until } from "../../../rigs/until.ts";
 import { conditionOf, resources, type Service } from "../../../src/operator/types/index.ts";
 import "../rig/server.ts";
 
-const confined = [noElection, "--untrusted-namespaces", "--allowed-service-types=NodePort"];
+const confined = [noElection, "--allowed-service-types=NodePort"];
 
 async function putPod(
   place: string,
@@ -68,7 +68,7 @@ test("an import dials only the addresses of its namespace's running pods", { ski
     const degraded = conditionOf(await getCluster("confined"), "Degraded");
     return degraded?.reason === "ImportRefused" && degraded;
   });
-  assert.match(message, /old-0.old.kube-public.svc.*--untrusted-namespaces/s);
+  assert.match(message, /old-0.old.kube-public.svc.*allowedImportHosts/s);
   assert.deepEqual(dialled(), []);
   await edit("confined", from("old-0.old.default.svc.corp.test", "127.0.9.2"));
   await until("the calls", async () => dialled().length > 1);
@@ -76,27 +76,87 @@ test("an import dials only the addresses of its namespace's running pods", { ski
   await api.delete(resources.etcdClusters, "default", "confined");
 });
 
-test("an unlisted Service type stays where it is, and is given to no other Service", {
+/** Replaces fields of the status. No operator may be running. */
+async function setStatus(name: string, fields: object): Promise<void> {
+  const cluster = await getCluster(name);
+  await api.replaceStatus(resources.etcdClusters, {
+    ...cluster,
+    status: { ...cluster.status, ...fields },
+  });
+}
+
+test("an import dials a listed host, and those of an import that ran at the upgrade", {
   skip,
-}, async () => {
-  const name = "exposed";
-  const types = async (): Promise<unknown[]> =>
-    (await owned<Service>(resources.services, name)).map(({ spec }) => spec?.type).sort();
+}, async (t) => {
+  const { mock } = t.mock.method(etcd, "status");
+  const isDialled = (url: string): boolean => mock.calls.some((it) => it.arguments[0] === url);
+  const listed = "http://127.0.8.1:9";
+  const running = "http://127.0.8.2:9";
+  const added = "http://127.0.8.3:9";
+  const from = (...endpoints: string[]): object => ({
+    bootstrap: { import: { mode: "Snapshot", endpoints } },
+  });
+  const flags = [noElection, "--allowed-import-hosts=127.0.8.1"];
   {
-    await using _trusting = startOperator([noElection]);
-    await api.create(
-      resources.etcdClusters,
-      make(name, { clientService: { type: "LoadBalancer" } }),
-    );
+    await using _operator = startOperator(flags);
+    await api.create(resources.etcdClusters, make("moving", from(listed, running)));
+    await until("the call", async () => isDialled(listed));
+    assert.ok(!isDialled(running));
+  }
+  const since = new Date().toISOString();
+  await setStatus("moving", { grants: undefined, import: { phase: "Copying", since } });
+  await using _operator = startOperator(flags);
+  await until("the grants", async () => (await getCluster("moving")).status?.grants?.length === 2);
+  await edit("moving", from(running, added));
+  await until("the edit", async () => (await getCluster("moving")).status?.grants?.length === 1);
+  mock.resetCalls();
+  await until("the call", async () => isDialled(running));
+  assert.ok(!isDialled(added));
+  await api.delete(resources.etcdClusters, "default", "moving");
+});
+
+const typesOf = async (name: string): Promise<unknown[]> =>
+  (await owned<Service>(resources.services, name)).map(({ spec }) => spec?.type).sort();
+
+test("a cluster keeps its Services' types at an upgrade, and gets no other", { skip }, async () => {
+  const name = "exposed";
+  const balanced = { type: "LoadBalancer" };
+  {
+    await using _trusting = startOperator([noElection, "--untrusted-namespaces=false"]);
+    await api.create(resources.etcdClusters, make(name, { memberServices: balanced }));
     await settled(name, 1);
   }
+  await setStatus(name, { grants: undefined });
   await using _operator = startOperator(confined);
-  assert.equal(condition(await passOver(name), "Degraded"), "False AsExpected");
-  await edit(name, { replicas: 2, memberServices: { type: "LoadBalancer" } });
-  assert.equal(condition(await settled(name, 2), "Degraded"), "True ServiceRefused");
-  assert.deepEqual(await types(), ["ClusterIP", "LoadBalancer"]);
-  await edit(name, { memberServices: { type: "NodePort" } });
+  assert.equal(condition(await passOver(name), "Degraded"), "True ManifestNotAllowed");
+  await api.delete(resources.services, "default", `${name}-member-0`);
+  await edit(name, { replicas: 2 });
+  assert.equal(condition(await settled(name, 2), "Ready"), "True Serving");
+  assert.deepEqual(await typesOf(name), ["ClusterIP", "ClusterIP", "LoadBalancer", "LoadBalancer"]);
+  await edit(name, { clientService: balanced });
+  const refused = conditionOf(await settled(name, 2), "Degraded");
+  assert.match(`${refused?.reason} ${refused?.message}`, /^ServiceRefused.*allowedServiceTypes/s);
+  await edit(name, { clientService: { type: "NodePort" } });
   await settled(name, 2);
-  assert.deepEqual(await types(), ["ClusterIP", "LoadBalancer", "NodePort", "NodePort"]);
+  assert.deepEqual(await typesOf(name), ["ClusterIP", "LoadBalancer", "LoadBalancer", "NodePort"]);
+  await api.delete(resources.etcdClusters, "default", name);
+});
+
+test("a Service that an author has edited gives the cluster no type", { skip }, async () => {
+  const name = "edited";
+  {
+    await using _operator = startOperator(confined);
+    await api.create(resources.etcdClusters, make(name, { memberServices: {} }));
+    await settled(name, 1);
+  }
+  await api.patch(resources.services, "default", `${name}-member-0`, {
+    spec: { type: "LoadBalancer" },
+  });
+  await edit(name, { replicas: 2, memberServices: { type: "LoadBalancer" } });
+  await using _operator = startOperator(confined);
+  const cluster = await settled(name, 2);
+  assert.equal(condition(cluster, "Degraded"), "True ServiceRefused");
+  assert.deepEqual(cluster.status?.grants, []);
+  assert.deepEqual(await typesOf(name), ["ClusterIP", "ClusterIP", "LoadBalancer"]);
   await api.delete(resources.etcdClusters, "default", name);
 });

@@ -54,6 +54,8 @@ const refusal = (pattern: RegExp): Promise<EtcdCluster> =>
     return reason === "ServiceRefused" && pattern.test(message) && cluster;
   });
 
+const flags = [noElection, "--allowed-service-types=NodePort,LoadBalancer"];
+
 register({
   "Services get their settings, and the certificate their names": settings,
   "a refused setting is reported and holds up no other work": refused,
@@ -64,7 +66,7 @@ register({
 });
 
 async function settings(): Promise<void> {
-  await using _operator = startOperator(["--leader-elect=false"]);
+  await using _operator = startOperator(flags);
   await api.create(resources.etcdClusters, make("open", {}));
   await settled("open", 1);
   const pods = await podUids("open");
@@ -104,7 +106,7 @@ async function settings(): Promise<void> {
 }
 
 async function refused(): Promise<void> {
-  await using _operator = startOperator(["--leader-elect=false"]);
+  await using _operator = startOperator(flags);
   await edit("open", { clientService: { loadBalancerClass: "example.com/b" } });
   const stuck = await refusal(/^Service open-client .* spec.clientService\n.*may not change/);
   assert.equal(condition(stuck, "Ready"), "False ServiceRefused");
@@ -133,7 +135,7 @@ async function refused(): Promise<void> {
 }
 
 async function removed(): Promise<void> {
-  await using _operator = startOperator(["--leader-elect=false"]);
+  await using _operator = startOperator(flags);
   await edit("open", { clientService: { ipFamilyPolicy: "SingleStack" } });
   await settled("open", 2);
   assert.deepEqual((await service("open-client")).spec?.ipFamilies, ["IPv4"]);
@@ -169,7 +171,7 @@ const deletionSays = (words: RegExp): Promise<boolean> =>
   });
 
 async function undeletable(): Promise<void> {
-  await using _operator = startOperator([noElection]);
+  await using _operator = startOperator(flags);
   await api.create(resources.etcdClusters, make("kept", { memberServices: {} }));
   await settled("kept", 1);
   {

@@ -161,7 +161,7 @@ test("a new operator reconciles an incident first, and a change goes before rout
 
 test("a confined import that waits finds the user's pod, which no watch reports", async (t) => {
   await using site = new Site();
-  await site.start("--untrusted-namespaces");
+  await site.start();
   const endpoints = ["http://127.0.9.1:9"];
   site.create("a", { ...plain, bootstrap: { import: { mode: "Snapshot", endpoints } } });
   await site.runUntil("the refusal", () => site.reason("a", "Degraded") === "ImportRefused");

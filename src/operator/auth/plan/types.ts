@@ -20,10 +20,7 @@ import type {
 
 export interface ObservedAuth {
   readonly cluster: EtcdCluster;
-  /**
-   * Set with --untrusted-namespaces: the cert-manager issuers that users' certificates may come
-   * from.
-   */
+  /** Has the cert-manager issuers that users' certificates may come from. Undefined allows all. */
   readonly confinement?: Confinement | undefined;
   readonly nowMs: number;
   /** Random for each reconcile. The plan derives new passwords from it, and so stays pure. */

@@ -24,10 +24,12 @@ import {
   explain,
   explainStop,
   isControlledBy,
+  issuerGrant,
   issuerRefusal,
   type KubeObject,
   lifeOf,
   manualRemedy,
+  mayUse,
   nameInCluster,
   type Secret,
   type UserSummary,
@@ -213,12 +215,10 @@ function planFromCertManager(user: EtcdUser, observed: ObservedAuth): IdentityPl
   const isIssued = certificateIn(secret)?.commonName === nameInCluster(user);
   const present = isIssued ? { steps: [], fields: pairOf(secret) } : awaiting(name);
   if (isApplied) return present;
-  const refusal = issuerRefusal(
-    observed.confinement,
-    certificateSource(observed.cluster, "client").issuerRef,
-  );
+  const grant = issuerGrant("client", certificateSource(observed.cluster, "client").issuerRef);
   // cert-manager still renews the unchanged Certificate, and the user must get those renewals.
-  if (refusal !== undefined) return { ...present, problem: stalled("NoIssuer", refusal) };
+  if (grant !== undefined && !mayUse(observed.confinement, observed.cluster, grant))
+    return { ...present, problem: stalled("NoIssuer", issuerRefusal(grant)) };
   return { steps: [{ kind: "applyCertificate", object }] };
 }
 

@@ -6,10 +6,12 @@
  */
 import {
   type ClientServiceSpec,
+  type ClusterGrant,
   type EtcdCluster,
   isControlledBy,
   lifeOf,
   type Service,
+  serviceGrant,
 } from "../../types/index.ts";
 import { buildClientService, hasAllFields } from "./cluster.ts";
 import { digestOf } from "./digest.ts";
@@ -71,6 +73,22 @@ export function surplusMemberServices(
   return services
     .filter(({ metadata }) => !wanted.includes(metadata.name) && !metadata.deletionTimestamp)
     .filter((service) => isControlledBy(service, cluster.metadata.uid ?? ""));
+}
+
+/** The grants for the types that the cluster's own Services have now. */
+export function ownServiceGrants(
+  { metadata }: EtcdCluster,
+  client: Service | undefined,
+  members: readonly Service[] = [],
+): ClusterGrant[] {
+  return [client ?? [], members]
+    .flat()
+    .filter((service) => isControlledBy(service, metadata.uid ?? ""))
+    .flatMap(
+      (service) =>
+        serviceGrant(service === client ? "clientService" : "memberServices", service.spec?.type) ??
+        [],
+    );
 }
 
 /** The member that a member Service selects. */

@@ -15,7 +15,7 @@ export interface ObserveContext {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /**
-   * Set if the operator runs with --untrusted-namespaces. It limits what a tenant's EtcdCluster may
+   * Undefined with --untrusted-namespaces=false. It limits what a tenant's EtcdCluster may
    * ask for: ClusterIssuers, Service types, and the endpoints that an import dials.
    */
   readonly confinement?: Confinement | undefined;

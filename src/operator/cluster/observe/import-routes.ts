@@ -2,14 +2,21 @@
  * Decides where the operator dials an import's endpoints. See
  * src/operator/DESIGN.md#untrusted-namespaces.
  *
- * An import's spec lists the URLs of a running etcd. With --untrusted-namespaces (`confinement`), a
- * tenant must not be able to make the operator dial any address. So each URL has to name a pod of
- * the cluster's own namespace, and the operator dials that pod's IP.
+ * An import's spec lists the URLs of a running etcd. A tenant must not be able to make the operator
+ * dial any address. So a URL has to name a pod of the cluster's own namespace, and the operator dials
+ * that pod's IP. Any other URL needs a grant.
  */
 
 import { isIP } from "node:net";
 import { hostOf } from "../../etcd/index.ts";
-import { type EtcdCluster, type Pod, resources } from "../../types/index.ts";
+import {
+  type EtcdCluster,
+  hasPassedImportCheck,
+  importGrant,
+  mayUse,
+  type Pod,
+  resources,
+} from "../../types/index.ts";
 import { clusterDomainDefault } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 
@@ -28,7 +35,11 @@ export async function importRoutes(
     // A pod that has ended keeps its address in status, and another pod may have it by now.
     const pod = pods.find(({ spec, status }) => status?.phase === "Running" && !spec?.hostNetwork);
     const ip = pod?.status?.podIP;
-    if (ip === undefined) continue;
+    if (ip === undefined) {
+      if (mayUse(context.confinement, cluster, importGrant(url), hasPassedImportCheck(cluster)))
+        routes.set(url, url);
+      continue;
+    }
     const { protocol, port } = new URL(url);
     const number = port || (protocol === "https:" ? 443 : 80);
     routes.set(url, `${protocol}//${ip.includes(":") ? `[${ip}]` : ip}:${number}`);
@@ -54,5 +65,4 @@ async function podsAt(
   return (await list(`metadata.name=${name}`)).filter(({ spec }) => spec?.subdomain === service);
 }
 
-export const noRouteText = ({ metadata: { namespace } }: EtcdCluster): string =>
-  `with --untrusted-namespaces, the operator dials only a running pod of this namespace without hostNetwork, named by its IP address or as POD.SERVICE.${namespace}.svc`;
+export const noRouteText = "it is no running pod of this namespace without hostNetwork";

@@ -50,7 +50,7 @@ export async function observeOldCluster(
   const statuses = await probeAll(byUrl, context);
   const { answers, errors } = statuses;
   const forbidden = endpoints.filter((url) => !routes.has(url));
-  for (const url of forbidden) errors.set(url, noRouteText(cluster));
+  for (const url of forbidden) errors.set(url, noRouteText);
   for (const [url, status] of answers) {
     if (!isOutdated(cluster, status)) continue;
     answers.delete(url);

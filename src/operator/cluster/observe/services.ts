@@ -4,13 +4,17 @@
  * A member Service (spec.memberServices) leads to one member. The plan reports and skips a refused
  * change, because a step that keeps failing would block repairs.
  */
+import { isDeepStrictEqual } from "node:util";
 import { isSameContent, KubeError, orUndefined } from "../../runtime/index.ts";
 import {
+  type ClusterGrant,
   type EtcdCluster,
   isControlledBy,
+  listingAdvice,
+  mayUse,
   resources,
   type Service,
-  serviceTypeRefusal,
+  serviceGrant,
 } from "../../types/index.ts";
 import {
   buildService,
@@ -20,6 +24,7 @@ import {
   hasSettings,
   labelCluster,
   labelComponent,
+  ownServiceGrants,
   selectedMember,
   settingsDigest,
   surplusMemberServices,
@@ -44,6 +49,7 @@ export async function observeServices(
   const memberServices = [
     ...(await context.reader.list<Service>(resources.services, options)).items,
   ];
+  const inUse = ownServiceGrants(cluster, clientService, memberServices);
   const serviceRefusals = new Map<string, string>();
   for (const desired of desiredServices(cluster)) {
     let live = desired.isForMember
@@ -56,7 +62,7 @@ export async function observeServices(
       );
       if (live !== undefined) memberServices.push(live);
     }
-    const refusal = await refusalOf(cluster, desired, live, context);
+    const refusal = await refusalOf(cluster, desired, live, inUse, context);
     if (refusal !== undefined) serviceRefusals.set(desired.name, refusal);
   }
   for (const service of surplusMemberServices(cluster, memberServices)) {
@@ -66,14 +72,12 @@ export async function observeServices(
   return { memberServices, serviceRefusals };
 }
 
-/**
- * Why the Service cannot get the spec's settings. `confinement` has the Service types that
- * --untrusted-namespaces allows.
- */
+/** Why the Service cannot get the spec's settings. `inUse` has the types of the cluster's Services. */
 async function refusalOf(
   cluster: EtcdCluster,
   desired: DesiredService,
   live: Service | undefined,
+  inUse: readonly ClusterGrant[],
   { api, signal, confinement }: ObserveContext,
 ): Promise<string | undefined> {
   if (desired.settings === undefined && settingsDigest(live) === undefined) return undefined;
@@ -82,8 +86,13 @@ async function refusalOf(
   }
   const wanted = buildService(cluster, desired, live, selectedMember(live));
   if (live !== undefined && hasSettings(live, wanted)) return undefined;
-  const forbidden = serviceTypeRefusal(confinement, wanted.spec?.type);
-  if (forbidden !== undefined) return forbidden;
+  const grant = serviceGrant(
+    desired.isForMember ? "memberServices" : "clientService",
+    wanted.spec?.type,
+  );
+  const isInUse = inUse.some((it) => isDeepStrictEqual(it, grant));
+  if (grant !== undefined && !mayUse(confinement, cluster, grant, isInUse))
+    return `the type ${grant.value} is not allowed. Set the type ClusterIP, or ${listingAdvice(grant)}`;
   try {
     const tried = await api.apply(resources.services, wanted, { force: true, signal }, "dryRun");
     const changesNothing = live !== undefined && isSameContent(tried, live);

@@ -126,6 +126,7 @@ export const reasons = {
     ConsentUnmatched: { on: problem, runbook: "consent-unmatched", severity: "Warning" },
     EarlierDataFound: { on: problem, runbook: "earlier-data-found", severity: "Critical" },
     HashMismatch: { on: problem, runbook: "hash-mismatch", severity: "Critical" },
+    ManifestNotAllowed: { on: problem, runbook: "manifest-not-allowed", severity: "Warning" },
     MemberBehind: { on: problem, runbook: "member-behind" },
     MemberEvicted: { on: problem, runbook: "member-evicted" },
     MemberLost: { on: problem, runbook: "member-lost" },

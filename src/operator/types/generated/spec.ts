@@ -618,8 +618,9 @@ export interface SecretRef {
  */
 export interface BootstrapImport {
   /**
-   * The old members' client URLs, such as http://etcd-0.etcd-headless.shop.svc:2379. The operator
-   * must be able to reach them. Mode Join needs one for each member.
+   * The old members' client URLs, such as http://etcd-0.etcd-headless.shop.svc:2379. Each must be a
+   * pod of this namespace, or a host in the operator's untrustedNamespaces.allowedImportHosts. Mode
+   * Join needs one for each member.
    */
   readonly endpoints: readonly string[];
   /**

@@ -169,6 +169,18 @@ export interface ExternalAddresses {
   readonly nodes?: readonly string[];
 }
 
+/**
+ * The ClusterIssuers, Service types and endpoints of an import that the cluster was allowed to use.
+ * It keeps them if the operator's untrustedNamespaces no longer allows them. Absent only in the
+ * status of an older operator or CRD.
+ */
+export interface ClusterGrant {
+  /** The field of the spec. */
+  readonly field: "tls.client.issuerRef" | "tls.peer.issuerRef" | "clientService.type" | "memberServices.type" | "bootstrap.import.endpoints";
+  /** An issuer as Kind.group/name, a type or a URL. */
+  readonly value: string;
+}
+
 /** The searches for earlier data in the other folders that the source and the schedules name. */
 export interface EarlierSearch {
   /** The storage location. */
@@ -772,6 +784,11 @@ export interface EtcdClusterStatus {
    * Addresses that Kubernetes assigned to those Services. The members' certificate includes them.
    */
   readonly externalAddresses?: ExternalAddresses;
+  /**
+   * The ClusterIssuers, Service types and endpoints of an import that the cluster was allowed to
+   * use. It keeps them if the operator's untrustedNamespaces no longer allows them.
+   */
+  readonly grants?: readonly ClusterGrant[];
   /**
    * Hexadecimal. A restore or a recovery changes it. Latched when the cluster first answers. After
    * that the cluster is never bootstrapped again.

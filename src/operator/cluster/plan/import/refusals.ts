@@ -11,7 +11,9 @@ import { hostOf } from "../../../etcd/index.ts";
 import {
   type BootstrapImport,
   explainStop,
+  importGrant,
   lacksEncryption,
+  listingAdvice,
   type Service,
 } from "../../../types/index.ts";
 import {
@@ -110,8 +112,9 @@ function access(facts: Facts, _: BootstrapImport, { old }: ObservedImport): stri
   const [url] = old?.forbidden ?? [];
   if (url !== undefined)
     return explainStop(
-      `${url} may not be used: ${old?.errors.get(url)}`,
-      `replace ${url} in ${field}.endpoints, or start its pod`,
+      `the operator may not dial ${url}. Cause: ${old?.errors.get(url)}`,
+      `start its pod, and name it in ${field}.endpoints by its IP address or as POD.SERVICE.${facts.cluster.metadata.namespace}.svc`,
+      listingAdvice(importGrant(url)),
     );
   if (old?.denied !== undefined) return loginAdvice(facts, old.denied);
   if (facts.observed.userProblem !== undefined) return facts.observed.userProblem;

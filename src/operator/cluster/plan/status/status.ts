@@ -27,6 +27,7 @@ import { lacksAccess } from "../facts/credentials.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "../facts/facts.ts";
 import { isBeforeSwitch } from "../facts/phases.ts";
 import { quotaStatus } from "../facts/quota.ts";
+import { grantsOf } from "../grants.ts";
 import { importStatus } from "../import/phases.ts";
 import { behindSince } from "../members/behind.ts";
 import { toleratedStorage } from "../members/other-storage.ts";
@@ -111,6 +112,7 @@ export function buildStatus(
     ...(leader === undefined ? {} : { leader }),
     endpoints: endpoints(facts),
     ...(services.length === 0 ? {} : { services }),
+    grants: grantsOf(facts),
     members: memberStatuses(facts, input.indexesAndSizesDue),
     ...(bootstrapped ? { bootstrapped } : {}),
     ...(lineage === undefined ? {} : { lineage }),

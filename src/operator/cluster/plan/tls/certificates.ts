@@ -11,8 +11,10 @@ import { joinBundles } from "../../../../pki/index.ts";
 import {
   advise,
   explain,
+  issuerGrant,
   issuerRefusal,
   manualRemedy,
+  mayUse,
   type Problem,
   sharesMembersWithEtcd,
   type TlsSource,
@@ -49,6 +51,7 @@ import type { ObservedSecret } from "../../observe/index.ts";
 import { applyPlan } from "../apply.ts";
 import { faultOf, lacksCertificate, nowMs, secretOf } from "../facts/credentials.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
+import { hasOrdered } from "../grants.ts";
 import type { Plan, SecretChange } from "../types.ts";
 import { alsoPublished, publish, publishedProblem } from "./publish.ts";
 import { change, reason } from "./secrets.ts";
@@ -92,8 +95,12 @@ export function refusedCertificate(
   portName: TlsPortName,
   source: TlsSource,
 ): string | undefined {
-  const refusal = issuerRefusal(facts.observed.confinement, source.issuerRef);
-  return refusal !== undefined && applyCertificates(facts, portName, source) ? refusal : undefined;
+  const { cluster, observed } = facts;
+  const grant = issuerGrant(portName, source.issuerRef);
+  if (grant === undefined) return undefined;
+  if (mayUse(observed.confinement, cluster, grant, hasOrdered(facts, portName, source)))
+    return undefined;
+  return applyCertificates(facts, portName, source) && issuerRefusal(grant);
 }
 
 const refusedIssuer = (facts: Facts): string | undefined =>
