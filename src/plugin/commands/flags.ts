@@ -201,6 +201,10 @@ export const commandFlags = {
         "a Secret with the old CA's tls.crt and tls.key, to issue certificates",
       ),
       flag("--peer-ca-secret=SECRET", "the same, if the peers have a CA of their own"),
+      flag(
+        "--operator-namespace=NAMESPACE",
+        "whose operator the network policies admit (default: where it is found, else quoin-system)",
+      ),
     ]),
     ...access,
   ],

@@ -11,6 +11,7 @@ import {
 import { type EtcdCluster, isImporting } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import { type ImportDraft, labelImport } from "./draft.ts";
+import { movePolicies } from "./network-policy.ts";
 
 export const importCommand = ({ metadata }: EtcdCluster, flags: string): string =>
   `kubectl quoin -n ${metadata.namespace} import ${metadata.name} ${flags}`;
@@ -61,7 +62,7 @@ export function adviceAfter(cluster: EtcdCluster): string {
     ),
     "Remove the old etcd from its chart (etcd.enabled=false) or from Git. Any other upgrade or sync would start the old pods again, and point the Service at them.",
     "Delete the old volumes once you trust the new cluster.",
-    `Delete the move's NetworkPolicy, if it needed one: ${kubectl} delete networkpolicy -l ${labelImport}=${name}`,
+    `Delete the NetworkPolicies that only the move needed: ${kubectl} delete networkpolicy --ignore-not-found ${movePolicies.map((it) => name + it).join(" ")}`,
   ]);
 }
 

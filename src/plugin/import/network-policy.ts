@@ -1,17 +1,41 @@
 /**
- * If NetworkPolicies restrict the pods of the etcd to import, adds one that lets the new members,
- * their Jobs and the operator reach those old pods.
+ * Gives the new members the protection that NetworkPolicies give the pods of the etcd to import, and
+ * opens the routes that the move needs.
+ *
+ * A pod is restricted in a direction once any policy selects it for that direction, and then gets
+ * the union of their rules. So a policy here names only directions in which the old pods are
+ * restricted. Naming another would cut pods off.
  */
-import type { V1NetworkPolicySpec } from "@kubernetes/client-node";
+import type {
+  V1LabelSelector,
+  V1NetworkPolicyIngressRule,
+  V1NetworkPolicyPort,
+  V1NetworkPolicySpec,
+} from "@kubernetes/client-node";
 import { labelBackupOf } from "../../operator/backup/objects/index.ts";
-import { labelCluster, ports } from "../../operator/cluster/objects/index.ts";
-import type { Resource } from "../../operator/runtime/index.ts";
-import type { KubeObject, Labels } from "../../operator/types/index.ts";
+import { labelCluster, podSelector, ports } from "../../operator/cluster/objects/index.ts";
+import { KubeError, orUndefined, type Resource } from "../../operator/runtime/index.ts";
+import {
+  type EtcdCluster,
+  type KubeObject,
+  type Labels,
+  resources,
+  type StatefulSet,
+} from "../../operator/types/index.ts";
+import { type CommandContext, Refusal } from "../context.ts";
 import { oldPort } from "./addresses.ts";
-import { addObject, type ImportDraft, listIfAllowed } from "./draft.ts";
+import { addObject, type ImportDraft, labelImport } from "./draft.ts";
+import { type FoundOperator, namespaceOfOperator } from "./operator.ts";
 import { selects } from "./selectors.ts";
 
-type NetworkPolicy = KubeObject<V1NetworkPolicySpec>;
+/** The client library's type calls `from` `_from`, but these objects are plain JSON. */
+type IngressRule = Omit<V1NetworkPolicyIngressRule, "_from"> & {
+  readonly from?: V1NetworkPolicyIngressRule["_from"];
+};
+type NetworkPolicy = KubeObject<
+  Omit<V1NetworkPolicySpec, "ingress"> & { readonly ingress?: readonly IngressRule[] }
+>;
+type Direction = "Ingress" | "Egress";
 
 export const networkPolicies: Resource = {
   group: "networking.k8s.io",
@@ -20,51 +44,190 @@ export const networkPolicies: Resource = {
   plural: "networkpolicies",
 };
 
+/** The suffixes of the policies that only the move needs: for the old pods, and for the new members. */
+export const movePolicies = ["-import", "-import-members"] as const;
+
 const pods = (matchLabels: Labels): object => ({ podSelector: { matchLabels } });
+const on = (...numbers: number[]): V1NetworkPolicyPort[] => numbers.map((port) => ({ port }));
+
+/** A policy sees the port of the DNS pod. On OpenShift that is 5353. */
+const dns = {
+  ports: [53, 5353].flatMap((port) => ["UDP", "TCP"].map((protocol) => ({ port, protocol }))),
+};
+
+async function listPolicies({ api, namespace }: CommandContext): Promise<readonly NetworkPolicy[]> {
+  try {
+    return (await api.list<NetworkPolicy>(networkPolicies, { namespace })).items;
+  } catch (error) {
+    if (!(error instanceof KubeError) || error.status !== 403) throw error;
+    throw new Refusal(
+      `get the right to list networkpolicies in namespace ${namespace}: without it, the new members could lose the protection that the old ones have`,
+    );
+  }
+}
+
+/** With the labels that Kubernetes adds to each pod. */
+const labelsOfPods = ({ metadata, spec }: StatefulSet): Labels[] =>
+  Array.from({ length: spec?.replicas || 1 }, (_, index) => ({
+    ...spec?.template.metadata?.labels,
+    "statefulset.kubernetes.io/pod-name": `${metadata.name}-${index}`,
+    "apps.kubernetes.io/pod-index": String(index),
+  }));
+
+const selectsAny = (selector: V1LabelSelector | undefined, all: readonly Labels[]): boolean =>
+  all.some((labels) => selects(selector ?? {}, labels));
+
+const restricting = (
+  policies: readonly NetworkPolicy[],
+  labels: readonly Labels[],
+  direction: Direction,
+): NetworkPolicy[] =>
+  policies.filter(
+    ({ spec }) =>
+      selectsAny(spec?.podSelector, labels) &&
+      (spec?.policyTypes ?? ["Ingress"]).includes(direction),
+  );
+
+const namesOf = (policies: readonly NetworkPolicy[]): string =>
+  [...new Set(policies.map((it) => it.metadata.name))].join(", ");
 
 /** `members` are the labels of the new members' pods. */
-export async function openNetwork(draft: ImportDraft, members: Labels): Promise<void> {
-  const { name, set, podLabels, dropped, warnings } = draft;
-  const all = await listIfAllowed<NetworkPolicy>(draft, networkPolicies);
-  const policiesOn = (labels: Labels): NetworkPolicy[] =>
-    all.filter(
-      ({ metadata, spec }) =>
-        metadata.name !== `${name}-import` && selects(spec?.podSelector ?? {}, labels),
-    );
-  const onOld = policiesOn(podLabels);
-  const onNew = policiesOn(members);
-  for (const { metadata } of onOld.filter((it) => !onNew.includes(it))) {
-    dropped.push(`NetworkPolicy ${metadata.name}: it does not protect the new members`);
-  }
-  for (const { metadata } of onNew) {
-    warnings.push(
-      `NetworkPolicy ${metadata.name} applies to the new members. Allow their traffic with each other, the old pods, the operator, backup Jobs and your applications.`,
-    );
-  }
-  if (onOld.length === 0) return;
-  // Naming a direction that no other policy restricts would cut the old pods off.
-  const policyTypes = [...new Set(onOld.flatMap(({ spec }) => spec?.policyTypes ?? ["Ingress"]))];
-  const ours = pods({ [labelCluster]: name });
+export async function translatePolicies(
+  draft: ImportDraft,
+  members: Labels,
+  operators: readonly FoundOperator[],
+): Promise<void> {
+  const { name, set, context, changed } = draft;
+  const all = (await listPolicies(context)).filter(
+    ({ metadata }) => metadata.labels?.[labelImport] !== name,
+  );
+  warnOfOthers(draft, all, members);
+  const inbound = restricting(all, labelsOfPods(set), "Ingress");
+  const outbound = restricting(all, labelsOfPods(set), "Egress");
+  if (inbound.length + outbound.length === 0) return;
+  const add = (suffix: string, selector: unknown, ingress: object[], egress: object[]): string => {
+    const spec = {
+      podSelector: selector,
+      policyTypes: [...(inbound.length ? ["Ingress"] : []), ...(outbound.length ? ["Egress"] : [])],
+      ...(inbound.length > 0 && { ingress }),
+      ...(outbound.length > 0 && { egress }),
+    };
+    return addObject(draft, networkPolicies, suffix, { spec });
+  };
+  const operatorNamespace = namespaceOfOperator(operators);
   const operator = {
-    namespaceSelector: {},
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": operatorNamespace } },
     ...pods({ "app.kubernetes.io/name": "quoin-operator" }),
   };
-  const ingress = [
-    { from: [ours], ports: [{ port: oldPort(draft, "peer").port }] },
-    {
-      from: [ours, pods({ [labelBackupOf]: name }), operator],
-      ports: [{ port: oldPort(draft, "client").port }],
-    },
-  ];
-  const egress = [{ to: [ours], ports: [{ port: ports.client }, { port: ports.peer }] }];
-  const spec = {
-    podSelector: set.spec?.selector,
-    policyTypes,
-    ...(policyTypes.includes("Ingress") && { ingress }),
-    ...(policyTypes.includes("Egress") && { egress }),
+  const managers = [pods({ [labelBackupOf]: name }), operator];
+  const ours = pods({ [labelCluster]: name });
+  const old = { podSelector: set.spec?.selector };
+  const oldClient = oldPort(draft, "client").port;
+  const oldPeer = oldPort(draft, "peer").port;
+  const newPorts = on(ports.client, ports.peer);
+  const forOld = add(
+    movePolicies[0],
+    old.podSelector,
+    [
+      { from: [ours], ports: on(oldPeer) },
+      { from: [ours, ...managers], ports: on(oldClient) },
+    ],
+    [{ to: [ours], ports: newPorts }],
+  );
+  const forNew = add(
+    movePolicies[1],
+    { matchLabels: members },
+    [{ from: [old], ports: newPorts }],
+    [{ to: [old], ports: on(oldClient, oldPeer) }],
+  );
+  const kept = add(
+    "-imported",
+    { matchLabels: members },
+    [
+      ...inbound.flatMap(({ spec }) => spec?.ingress ?? []).flatMap((it) => onNewPorts(draft, it)),
+      { from: [pods(members)], ports: on(ports.peer) },
+      { from: managers, ports: on(ports.client) },
+    ],
+    [
+      ...outbound.flatMap(({ spec }) => spec?.egress ?? []),
+      { to: [pods(members)], ports: on(ports.peer) },
+      dns,
+    ],
+  );
+  changed.push(
+    `NetworkPolicy ${kept} gives the new members the rules of ${namesOf([...inbound, ...outbound])}. It also admits their backup Jobs, and the operator in namespace ${operatorNamespace} (--operator-namespace)`,
+    `NetworkPolicies ${forOld} and ${forNew} open the routes of the move`,
+  );
+}
+
+/**
+ * The rule with the members' ports in place of the old pods'. A rule for none of etcd's ports is left
+ * out, because a rule without ports would open all.
+ */
+function onNewPorts(draft: ImportDraft, rule: IngressRule): IngressRule[] {
+  if (!rule.ports?.length) return [rule];
+  const client = oldPort(draft, "client");
+  const ownMetrics = /:(\d+)\/?$/.exec(draft.settings.get("listen-metrics-urls")?.value ?? "")?.[1];
+  // A client port without TLS has shown the metrics to everyone who could reach it.
+  const metrics = ownMetrics ?? (client.scheme === "http" ? client.port : undefined);
+  const moves = [
+    [client.port, ports.client],
+    [oldPort(draft, "peer").port, ports.peer],
+    [Number(metrics), ports.metrics],
+  ] as const;
+  const named = draft.pod.containers.flatMap((it) => it.ports ?? []);
+  const opens = (
+    { protocol = "TCP", port, endPort }: V1NetworkPolicyPort,
+    old: number,
+  ): boolean => {
+    if (protocol !== "TCP") return false;
+    if (port === undefined) return true;
+    if (typeof port === "string")
+      return named.some((it) => it.name === port && it.containerPort === old);
+    return port <= old && old <= (endPort ?? port);
   };
-  const policyName = addObject(draft, networkPolicies, "-import", { spec });
-  draft.changed.push(
-    `NetworkPolicy ${policyName} opens the old pods to the new members, their Jobs, and pods with the operator's label in any namespace`,
+  const open = moves.filter(([old]) => rule.ports?.some((it) => opens(it, old)));
+  return open.length === 0 ? [] : [{ ...rule, ports: on(...open.map(([, port]) => port)) }];
+}
+
+/** Warns of the user's policies that would block traffic after the move. */
+function warnOfOthers(
+  { name, set, warnings }: ImportDraft,
+  policies: readonly NetworkPolicy[],
+  members: Labels,
+): void {
+  const old = labelsOfPods(set);
+  for (const { metadata, spec } of policies) {
+    if (selectsAny(spec?.podSelector, [members, { [labelBackupOf]: name }])) {
+      warnings.push(
+        `NetworkPolicy ${metadata.name} applies to the new members or their Jobs. Allow their traffic: see docs/security.md#network-policies.`,
+      );
+    }
+    const targets = (spec?.egress ?? []).flatMap(({ to = [] }) =>
+      to.flatMap((it) => it.podSelector ?? []),
+    );
+    const leadsTo = (labels: readonly Labels[]) => targets.some((it) => selectsAny(it, labels));
+    if (!selectsAny(spec?.podSelector, old) && leadsTo(old) && !leadsTo([members])) {
+      warnings.push(
+        `NetworkPolicy ${metadata.name} lets pods reach only the old members. Let them reach pods with the label ${labelCluster}=${name} too.`,
+      );
+    }
+  }
+}
+
+/** For a cluster that this command may not have created. Refuses until the take-over has begun. */
+export async function checkProtected(cluster: EtcdCluster, context: CommandContext): Promise<void> {
+  const { statefulSet, takeOver } = cluster.spec.bootstrap?.import ?? {};
+  if (statefulSet === undefined || takeOver || cluster.metadata.deletionTimestamp) return;
+  const set = await orUndefined(
+    context.api.get<StatefulSet>(resources.statefulSets, context.namespace, statefulSet),
+  );
+  if (set === undefined) return;
+  const policies = await listPolicies(context);
+  const onOld = restricting(policies, labelsOfPods(set), "Ingress");
+  const members = { ...cluster.spec.pod?.labels, ...podSelector(cluster) };
+  if (onOld.length === 0 || restricting(policies, [members], "Ingress").length > 0) return;
+  throw new Refusal(
+    `create a NetworkPolicy for the pods with the label ${labelCluster}=${cluster.metadata.name} (docs/security.md#network-policies): ${namesOf(onOld)} protects the old members, and nothing protects the new ones`,
   );
 }

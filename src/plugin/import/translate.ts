@@ -13,7 +13,8 @@ import {
 import { findAliases, oldEndpoints, warnOfPodNames } from "./addresses.ts";
 import type { ImportDraft } from "./draft.ts";
 import { translatePassword, translateTokens } from "./login.ts";
-import { openNetwork } from "./network-policy.ts";
+import { translatePolicies } from "./network-policy.ts";
+import { checkAllowed, findOperators } from "./operator.ts";
 import { passedArgs, reportRest, translateOptions } from "./options.ts";
 import { translatePlacement } from "./placement.ts";
 import { addSchedule } from "./schedule.ts";
@@ -49,7 +50,9 @@ export async function translate(draft: ImportDraft): Promise<EtcdCluster> {
     resources: translateResources(draft),
     ...(Object.keys(pod).length > 0 && { pod }),
   };
-  await openNetwork(draft, podSelector(base));
+  const operators = await findOperators(draft);
+  checkAllowed(draft, { ...base, spec }, operators);
+  await translatePolicies(draft, podSelector(base), operators);
   await warnOfPodNames(draft);
   reportRest(draft);
   return { ...base, spec };

@@ -49,6 +49,14 @@ export function oldEtcd(container: object = {}, pod: object = {}): KubeObject[] 
   ];
 }
 
+export function operatorIn(namespace: string, ...flags: string[]): KubeObject {
+  const containers = [{ name: "operator", args: ["operator", ...flags] }];
+  const deployment = object("Deployment", "quoin", {
+    spec: { template: { spec: { containers } } },
+  });
+  return { ...deployment, metadata: { ...deployment.metadata, namespace } };
+}
+
 export function merge(target: object, patch: object): void {
   for (const [key, value] of Object.entries(patch)) {
     const inner: unknown = Reflect.get(target, key);

@@ -12,7 +12,7 @@ import {
   readCertificate,
   splitBundle,
 } from "../../../src/pki/index.ts";
-import { FakeNamespace, oldEtcd, secret } from "./namespace.ts";
+import { FakeNamespace, oldEtcd, operatorIn, secret } from "./namespace.ts";
 
 const command = "import --from-statefulset db";
 const valid = { notBefore: new Date(), notAfter: new Date(Date.now() + 86_400_000) };
@@ -119,6 +119,22 @@ test("cert-manager's issuer is taken from the old Secret", async () => {
     mode: "CertManager",
     issuerRef: { name: "own" },
   });
+});
+
+test("a ClusterIssuer that the operator does not allow is refused before any change", async () => {
+  const shop = withTls(mutual, {
+    "cert-manager.io/issuer-name": "company",
+    "cert-manager.io/issuer-kind": "ClusterIssuer",
+  });
+  shop.objects.push(operatorIn("quoin-system", "--untrusted-namespaces=true"));
+  const before = structuredClone(shop.objects);
+  const { code, errors } = await shop.run(`${command} --apply`);
+  assert.deepEqual([code, shop.objects], [1, before]);
+  assert.match(errors, /company.*untrustedNamespaces.allowedClusterIssuers/);
+  const flags = ["--untrusted-namespaces=true", "--allowed-cluster-issuers=company"];
+  shop.objects.splice(-1, 1, operatorIn("quoin-system", ...flags));
+  await shop.run(`${command} --apply --timeout=1s`);
+  assert.equal(shop.cluster.spec.tls?.client?.issuerRef?.name, "company");
 });
 
 test("TLS without client certificates needs --snapshot, which takes only the CA", async () => {

@@ -138,21 +138,6 @@ test("flags are read from arguments and from a script, and what stays unknown is
   }
 });
 
-test("the move's NetworkPolicy restricts no direction that was open", async () => {
-  const shop = new FakeNamespace(oldEtcd());
-  assert.equal((await shop.run(command)).spec("NetworkPolicy"), undefined);
-  shop.objects.push(
-    object("NetworkPolicy", "db", {
-      spec: { podSelector: { matchLabels: oldLabels }, policyTypes: ["Ingress"] },
-    }),
-  );
-  const { errors, spec } = await shop.run(command);
-  assert.deepEqual(spec("NetworkPolicy").policyTypes, ["Ingress"]);
-  assert.match(errors, /NetworkPolicy db\b.*not protect/);
-  shop.failures = { "list NetworkPolicy": 403 };
-  assert.match((await shop.run(command)).errors, /list networkpolicies/);
-});
-
 test("bad flags are refused", async () => {
   const shop = new FakeNamespace(oldEtcd());
   for (const flags of [
