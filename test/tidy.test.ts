@@ -108,6 +108,7 @@ const arrows: Record<string, string[]> = {
 /** Packages from outside, and the folders that may import them. */
 const packages: Record<string, string[]> = {
   "@aws-sdk/client-s3": ["backup"],
+  "@aws-sdk/credential-provider-node": ["backup"],
   "age-encryption": ["backup"],
   "@azure/identity": ["backup"],
   "@azure/storage-blob": ["backup"],
@@ -124,6 +125,7 @@ const packages: Record<string, string[]> = {
   "@opentelemetry/sdk-trace": ["api"],
   "@peculiar/asn1-schema": ["pki", "trust"],
   "@peculiar/asn1-x509": ["pki", "trust"],
+  "@smithy/core/config": ["backup"],
   diff: ["commands"],
   "google-auth-library": ["backup"],
   koffi: ["assembly"],

@@ -22,8 +22,10 @@ import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import { formatListing } from "./look-up/list-result.ts";
 import { encodeReport, failureReport, warningField } from "./report.ts";
-import { localMachine, runJob, variablesOf } from "./run.ts";
+import { localMachine, runJob } from "./run.ts";
+import { variablesOfCopy } from "./storage/copy-variables.ts";
 import { openDestination, urlForms } from "./storage/destination.ts";
+import { isInPod } from "./storage/place.ts";
 import { Terminal } from "./terminal.ts";
 import type { JobReport } from "./types.ts";
 
@@ -170,12 +172,17 @@ async function runCommand(name: BackupCommandName, invocation: Invocation): Prom
       return session.finish(await pull(options, context, await localMachine(context)));
     }
     const keys = await Keyring.load(options.keys, logger);
-    const variables = options.kind === "copy" ? variablesOf(env, "FROM_") : env;
+    // The operator names a storage by flags, and a person by its URL.
+    const isOperators = isInPod(env) && invocation.args.length === 0;
+    const { from, to } =
+      options.kind === "copy"
+        ? await variablesOfCopy(env, options, isOperators)
+        : { from: env, to: env };
     // The archiver stores its last segment after the signal.
     const until = options.kind === "archive" ? undefined : signal;
-    const destination = await openDestination(options.destination, until, variables, logger);
+    const destination = await openDestination(options.destination, until, from, logger);
     job = { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
-    if (options.kind !== "list") return session.finish(await runJob(options, job, env));
+    if (options.kind !== "list") return session.finish(await runJob(options, job, to));
     const { listStorage } = await import("./look-up/list.ts");
     const { backups, archives } = await listStorage(options, job);
     const message = `Backups in ${destination.uri}: ${backups.length}.`;

@@ -16,7 +16,10 @@ import { openDestination } from "./storage/destination.ts";
 import type { Variables } from "./storage/kind.ts";
 import type { JobReport } from "./types.ts";
 
-/** Each command is imported on demand. The archiver has no memory to spare for the server or RocksDB. */
+/**
+ * Each command is imported on demand. The archiver has no memory to spare for the server or RocksDB.
+ * `env` has the variables of a copy's second storage.
+ */
 export async function runJob(
   given: Exclude<JobOptions, { kind: "list" }>,
   job: Job,
@@ -79,12 +82,7 @@ export async function runJob(
     }
     case "copy": {
       const { copy } = await import("./save/copy.ts");
-      const destination = await openDestination(
-        options.to,
-        job.signal,
-        variablesOf(env, "TO_"),
-        job.logger,
-      );
+      const destination = await openDestination(options.to, job.signal, env, job.logger);
       return copy(options, job, { ...job, destination }).finally(() => destination.close());
     }
     case "delete": {
@@ -114,15 +112,6 @@ async function withSoleCluster<T extends JobOptions>(options: T, { destination }
   return {
     ...options,
     ...(hasChoice ? { source: { ...(options.source as BackupChoice), cluster } } : { cluster }),
-  };
-}
-
-/** The variables of one storage of a copy. Those with its prefix replace the others. */
-export function variablesOf(env: Variables, prefix: string): Variables {
-  const own = Object.entries(env).filter(([name]) => name.startsWith(prefix));
-  return {
-    ...env,
-    ...Object.fromEntries(own.map(([name, value]) => [name.slice(prefix.length), value])),
   };
 }
 

@@ -116,11 +116,10 @@ test("read() says how to get an archived object back", async (t) => {
 });
 
 test("a missing region is named, with the one that the server expects", async (t) => {
-  process.env["AWS_REGION"] = "";
   const refused = refusal(400, "AuthorizationHeaderMalformed", "", "<Region>north</Region>");
   await assert.rejects(upload(await bucket(t, () => refused), 1), {
     code: "InvalidConfig",
-    message: /us-east-1.*no region.* s3\.region .*north/,
+    message: /us-east-1.*no region.*s3[.-]region .*north/,
   });
 });
 

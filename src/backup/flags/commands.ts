@@ -266,7 +266,7 @@ export const backupCommands = {
     use: "copy FROM-URL TO-URL --cluster NS/NAME --lineage ID --schedule NS/NAME",
     short: "Copy a schedule's backups that a second storage lacks",
     about:
-      "Backups without a schedule are left out. `save` gives one to those that it takes with a rule of retention.\nIt follows the cluster through its restores, and warns if a restore from the second storage would not take the newest backup.\nRetention and locks apply to the second storage. A variable that begins with FROM_ or TO_ applies to that storage only, such as $TO_AWS_ACCESS_KEY_ID.",
+      "Backups without a schedule are left out. `save` gives one to those that it takes with a rule of retention.\nIt follows the cluster through its restores, and warns if a restore from the second storage would not take the newest backup.\nRetention and locks apply to the second storage. A storage's variable with FROM_ or TO_ before its name applies to that storage only, such as $TO_AWS_ACCESS_KEY_ID or $TO_AWS_PROFILE.",
     examples: [
       [
         "Copy the backups to a bucket. `list -o json` shows their lineage and schedule",

@@ -8,7 +8,7 @@ import { checkPath } from "../typed-path.ts";
 import { isCloudHost, parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
 import { invalidFlags, type Variables } from "./kind.ts";
 
-const section = "Storage (S3 takes its credentials from $AWS_* or the SDK's default chain)";
+const section = "Storage (S3 reads $AWS_* and ~/.aws as the AWS CLI does)";
 
 /** Every flag that `destinationFrom` reads. */
 export const destinationSpecs: readonly FlagSpec[] = Object.values(storageKinds).flatMap((kind) =>

@@ -26,6 +26,26 @@ export const secondMounts: Mounts = { claim: "/backup-to", ca: "/etc/quoin/backu
 /** The variables with a storage's credentials. A copy has two storages, so these may not be the process's. */
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+/** One of the two storages of a copy. */
+export interface CopySide<Options> {
+  readonly prefix: "FROM_" | "TO_";
+  readonly options: Options;
+  /** The variables that had the prefix, without it. */
+  readonly own: Variables;
+  /** Those, and the shared ones that they leave in place. */
+  readonly env: Variables;
+}
+
+/** How a kind's variables are divided in a copy. */
+export interface KindVariables<Options> {
+  /** Those that one storage can have for itself. */
+  readonly names: readonly string[];
+  /** The shared variables that a storage with these own ones must not get. */
+  replaced(own: Variables, options: Options): readonly string[];
+  /** Refuses what could reach the wrong storage. `other` is undefined if it is of another kind. */
+  check?(side: CopySide<Options>, other: CopySide<Options> | undefined): Promise<void>;
+}
+
 /** The storage that a resource names, whatever its kind. */
 export interface NamedStorage<Flag extends string = string> {
   /** Such as s3://bucket/prefix, without a slash at the end. */
@@ -65,6 +85,8 @@ export interface StorageKind<
   readonly flags: Readonly<Record<Flag, readonly [placeholder: string, usage?: string]>>;
   /** Undefined if the flags do not name such a storage. Throws BackupError InvalidConfig. */
   parse(flag: FlagValue<Flag>): Options | undefined;
+  /** Absent if the kind reads none. */
+  readonly variables?: KindVariables<Options>;
   /** The default age after which an unfinished object counts as left by a dead run. */
   readonly sweepMs: number;
   /** Loads the implementation only now, because a cloud's library is large. */

@@ -10,8 +10,10 @@ interface Wordings {
 }
 
 /** The kubelet sets this variable in every container. */
+export const isInPod = (env: Variables): boolean => Boolean(env["KUBERNETES_SERVICE_HOST"]);
+
 export const byPlace = (wordings: Wordings, env: Variables = process.env): string =>
-  env["KUBERNETES_SERVICE_HOST"] ? wordings.pod : wordings.host;
+  isInPod(env) ? wordings.pod : wordings.host;
 
 /** For a token service that did not answer. Those of GKE and EKS Pod Identity do not use port 443. */
 export const tokenServiceAdvice = (env?: Variables): string =>

@@ -3,6 +3,7 @@
 import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud/flags.ts";
 import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
 import type { AzureFields, AzureOptions } from "./options.ts";
+import { variables } from "./variables.ts";
 
 const flags = {
   "azure-container": ["CONTAINER"],
@@ -44,6 +45,7 @@ export const azure: StorageKind<"azure", AzureFields, AzureOptions, Flag, Plugin
 
   flags,
   parse,
+  variables,
   sweepMs,
   open: async (options, signal, env) =>
     (await import("./azure.ts")).openAzure(options, signal, env),

@@ -45,7 +45,7 @@ export async function createFolder(path: string): Promise<void> {
     await created.chmod((await created.stat()).mode | S_IWGRP);
 }
 
-interface Place extends AsyncDisposable {
+interface PlaceInFolder extends AsyncDisposable {
   /** Leads into the opened folder, whatever has become of that folder's own path. */
   readonly path: string;
   readonly folder: Stats;
@@ -54,7 +54,7 @@ interface Place extends AsyncDisposable {
 const pathOf = ({ fd }: fs.FileHandle): string => `/proc/self/fd/${fd}`;
 
 /** Undefined unless root runs this, and the path's folder is another user's or group's to write. */
-async function inOthersFolder(path: string): Promise<Place | undefined> {
+async function inOthersFolder(path: string): Promise<PlaceInFolder | undefined> {
   if (process.geteuid?.() !== 0) return undefined;
   await using stack = new AsyncDisposableStack();
   const handle = stack.use(await fs.open(dirname(path), O_RDONLY | O_DIRECTORY));

@@ -17,6 +17,8 @@ const flags = {
 type Flag = keyof typeof flags;
 type PluginFlag = `gcs-${"endpoint" | "gke-environment" | "credentials" | "ca"}`;
 
+const credentials = ["GOOGLE_CREDENTIALS", "GOOGLE_APPLICATION_CREDENTIALS"];
+
 export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = {
   field: "gcs",
   scheme: "gs",
@@ -39,6 +41,10 @@ export const gcs: StorageKind<"gcs", GcsFields, GcsOptions, Flag, PluginFlag> = 
 
   flags,
   parse,
+  variables: {
+    names: [...credentials, "GCE_METADATA_HOST"],
+    replaced: (own) => (credentials.some((name) => own[name]) ? credentials : []),
+  },
   sweepMs,
   open: async (options, signal, env) => (await import("./gcs.ts")).openGcs(options, signal, env),
 };

@@ -27,10 +27,18 @@ export function staticCredentials(env: Variables) {
   const cleaned = { ...env };
   cleanCredentials(cleaned);
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = cleaned;
-  const { AWS_SESSION_TOKEN: sessionToken, AWS_PROFILE: profile } = cleaned;
-  if (!accessKeyId || !secretAccessKey) return undefined;
-  // The SDK prefers the process's profile to the process's keys.
-  if (profile && accessKeyId === process.env["AWS_ACCESS_KEY_ID"]) return undefined;
+  const { AWS_SESSION_TOKEN: sessionToken } = cleaned;
+  if (!accessKeyId) return undefined;
+  if (!secretAccessKey) {
+    const place = byPlace(
+      { pod: "the Secret of credentialsSecretRef", host: "the variables" },
+      env,
+    );
+    throw new BackupError(
+      "InvalidConfig",
+      `AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY. Nothing was sent; add it to ${place}.`,
+    );
+  }
   return { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) };
 }
 
@@ -118,10 +126,9 @@ function noCredentials(error: unknown, env: Variables, isAway: boolean): BackupE
 function keysAdvice(env: Variables): string {
   const file = env["AWS_SHARED_CREDENTIALS_FILE"] || "~/.aws/credentials";
   const profile = env["AWS_PROFILE"];
-  // The SDK prefers a profile to the variables, and does not read names in capitals from the file.
   const host =
-    `Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY${profile ? " and unset AWS_PROFILE" : ""}, or put ` +
-    `aws_access_key_id and aws_secret_access_key, in lower case, under [${profile || "default"}] in ${file}.`;
+    "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put " +
+    `aws_access_key_id and aws_secret_access_key under [${profile || "default"}] in ${file}.`;
   const pod =
     "Set credentialsSecretRef to a Secret with the keys AWS_ACCESS_KEY_ID and " +
     "AWS_SECRET_ACCESS_KEY, or job.serviceAccountName to an account with a cloud identity.";

@@ -190,7 +190,7 @@ function regionVerdict(error: unknown, { region }: S3Place): Verdict | undefined
   const used = region ?? `${defaultRegion}, because no region is set`;
   return verdict(
     "InvalidConfig",
-    `The request was signed for ${used}. Set s3.region to ${isOther ? wanted : "the bucket's region"}.`,
+    `The request was signed for ${used}. Set ${byPlace({ pod: "s3.region", host: "--s3-region" })} to ${isOther ? wanted : "the bucket's region"}.`,
   );
 }
 

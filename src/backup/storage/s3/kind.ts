@@ -1,19 +1,26 @@
 /** Storage in a bucket of AWS S3 or of a compatible server. */
 
 import { below, type FlagValue, invalidFlags, prefixOf, type StorageKind } from "../kind.ts";
-import { placeOfCredentials } from "../place.ts";
+import { checkEndpoint } from "./endpoint.ts";
 import type { S3Fields, S3Options } from "./options.ts";
+import { variables } from "./variables.ts";
 
 const flags = {
   "s3-bucket": ["BUCKET"],
   "s3-prefix": ["FOLDER"],
-  "s3-endpoint": ["URL", "an S3-compatible server (default AWS)"],
-  "s3-region": ["REGION", "(default $AWS_REGION, else us-east-1)"],
+  "s3-endpoint": [
+    "URL",
+    "an S3-compatible server (default $AWS_ENDPOINT_URL, else the profile's, else AWS)",
+  ],
+  "s3-region": ["REGION", "(default $AWS_REGION, else the profile's, else us-east-1)"],
   "s3-force-path-style": [
     "true|false",
-    "put the bucket into the path, and not into the host's name (default true with --s3-endpoint)",
+    "put the bucket into the path, and not into the host's name (default true with an endpoint)",
   ],
-  "s3-ca-file": ["FILE", "the CAs to trust for the endpoint"],
+  "s3-ca-file": [
+    "FILE",
+    "the CAs to trust for the endpoint (default $AWS_CA_BUNDLE, else the profile's, else the system's)",
+  ],
   "s3-kms-key-id": ["KEY", "let the server encrypt every object with this KMS key"],
   "s3-storage-class": ["CLASS", "the storage class of snapshots, such as STANDARD_IA"],
 } as const;
@@ -47,10 +54,13 @@ export const s3: StorageKind<"s3", S3Fields, S3Options, Flag, PluginFlag> = {
 
   flags,
   parse,
+  variables,
   // A bucket only shows when an upload began. An old one may belong to a Job with a longer deadline.
   sweepMs: 24 * 3_600_000,
-  open: async (options, signal, env, logger) =>
-    new (await import("./s3.ts")).S3Destination(options, signal, env, undefined, logger),
+  async open(options, signal, env, logger) {
+    const settings = await (await import("./settings.ts")).settingsOf(options, env);
+    return new (await import("./s3.ts")).S3Destination(settings, signal, env, undefined, logger);
+  },
 };
 
 function fieldsAt(bucket: string, prefix: string, flag: FlagValue<PluginFlag>): S3Fields {
@@ -80,7 +90,7 @@ function parse(flag: FlagValue<Flag>): S3Options | undefined {
   }
   const prefix = prefixOf("s3", flag("s3-prefix"));
   const endpoint = flag("s3-endpoint");
-  if (endpoint !== undefined) checkEndpoint(endpoint);
+  if (endpoint !== undefined) checkEndpoint(endpoint, "--s3-endpoint");
   const region = flag("s3-region");
   const pathStyle = flag("s3-force-path-style");
   if (pathStyle !== undefined && pathStyle !== "true" && pathStyle !== "false") {
@@ -106,17 +116,4 @@ function parse(flag: FlagValue<Flag>): S3Options | undefined {
     ...(kmsKeyID && { kmsKeyID }),
     ...(storageClass && { storageClass }),
   };
-}
-
-function checkEndpoint(text: string): void {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
-    throw invalidFlags(`--s3-endpoint=${text} is not a URL such as https://s3.example.com:9000`);
-  }
-  // The URL is shown in logs and statuses.
-  if (url.username !== "" || url.password !== "") {
-    throw invalidFlags(
-      `--s3-endpoint holds a user name or password; put the credentials into ${placeOfCredentials()}`,
-    );
-  }
 }

@@ -28,7 +28,7 @@ export interface S3Options {
   readonly prefix?: string;
   /** URL of an S3-compatible server; absent: AWS. */
   readonly endpoint?: string;
-  /** Default AWS_REGION, then us-east-1, which servers that have no regions expect. */
+  /** Default us-east-1, which servers that have no regions expect. */
   readonly region?: string;
   /** Bucket in the path and not in the host's name. Default: whenever there is an endpoint. */
   readonly forcePathStyle?: boolean;
@@ -40,4 +40,15 @@ export interface S3Options {
    * The storage class of snapshots. Manifests and other small records keep the bucket's default.
    */
   readonly storageClass?: string;
+}
+
+/** The options, completed from AWS's variables and files. It holds secrets. */
+export interface S3Settings extends S3Options {
+  /** Where the SDK looks for credentials if there are no keys. Default "default". */
+  readonly profile?: string;
+  readonly keys?: {
+    readonly accessKeyId: string;
+    readonly secretAccessKey: string;
+    readonly sessionToken?: string;
+  };
 }

@@ -26,7 +26,7 @@ import { eitherSignal, type Timing, untilCleanedUp } from "../remote/retry.ts";
 import { download, downloadSmall } from "./download.ts";
 import { isAbsent, isForbidden, isRefusal, nameOf, statusOf } from "./errors.ts";
 import { foldersBelow, hiddenObjects, liveObjects, requestPage } from "./listing.ts";
-import type { S3Options } from "./options.ts";
+import type { S3Settings } from "./options.ts";
 import {
   assertUnlocked,
   cannotSeeHolds,
@@ -55,7 +55,7 @@ export class S3Destination implements Destination {
 
   /** Throws BackupError InvalidConfig. */
   constructor(
-    options: S3Options,
+    options: S3Settings,
     signal: AbortSignal | undefined,
     env: Variables,
     timing?: Timing,

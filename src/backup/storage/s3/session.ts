@@ -2,6 +2,7 @@
 
 import { createHash, getFips } from "node:crypto";
 import { HeadObjectCommand, type HeadObjectCommandOutput, S3Client } from "@aws-sdk/client-s3";
+import { type DefaultProviderInit, defaultProvider } from "@aws-sdk/credential-provider-node";
 import { type BackupError, isOf } from "../../errors.ts";
 import { throwIfInterrupted } from "../../interruption.ts";
 import type { Variables } from "../kind.ts";
@@ -10,7 +11,8 @@ import { LockChecks } from "../remote/lock-checks.ts";
 import { defaultTiming, retry, type Timing } from "../remote/retry.ts";
 import { staticCredentials, waitForCredentials } from "./credentials.ts";
 import { defaultRegion, isNotImplemented, nameOf, type S3Place, s3Error } from "./errors.ts";
-import type { S3Options } from "./options.ts";
+import type { S3Settings } from "./options.ts";
+import { filesOf } from "./settings.ts";
 
 const connectMs = 10_000;
 const credentialsMs = 60_000;
@@ -31,7 +33,7 @@ interface TryOptions<A> {
 /** A client for one bucket. It retries transient failures and throws BackupError. */
 export class S3Session {
   readonly bucket: string;
-  readonly options: S3Options;
+  readonly options: S3Settings;
   /** Known after the first answer. */
   isSeaweedFs = false;
   readonly lockChecks = new LockChecks();
@@ -48,7 +50,7 @@ export class S3Session {
 
   /** Throws BackupError InvalidConfig. */
   constructor(
-    options: S3Options,
+    options: S3Settings,
     signal: AbortSignal | undefined,
     env: Variables,
     timing = defaultTiming,
@@ -60,7 +62,7 @@ export class S3Session {
     this.#place = {
       bucket: options.bucket,
       endpoint: options.endpoint,
-      region: regionOf(options, env),
+      region: options.region,
     };
     this.#retryMs = timing.retryMs;
     this.#signal = signal;
@@ -187,18 +189,20 @@ export const contentMd5 = (bytes: Uint8Array): { readonly ContentMD5?: string } 
 
 const neverAborted = new AbortController().signal;
 
-/** An empty variable counts as not set. */
-function regionOf({ region }: S3Options, env: Variables): string | undefined {
-  const { AWS_REGION, AWS_DEFAULT_REGION } = env;
-  return [region, AWS_REGION, AWS_DEFAULT_REGION].map((it) => it?.trim()).find(Boolean);
-}
+/** The SDK warns on the console that a profile wins over the process's keys. Those are not this storage's. */
+const silent = { debug() {}, info() {}, warn() {}, error() {} };
 
-function clientConfig(options: S3Options, env: Variables, { idleMs }: Timing) {
-  const { endpoint, caFile } = options;
-  const credentials = staticCredentials(env);
+function clientConfig(options: S3Settings, env: Variables, { idleMs }: Timing) {
+  const { endpoint, caFile, profile = "default" } = options;
+  const credentials = options.keys ?? staticCredentials(env);
   return {
     ...(credentials && { credentials }),
-    region: regionOf(options, env) ?? defaultRegion,
+    // With a profile, the SDK leaves the process's keys alone. They may be another storage's.
+    profile,
+    credentialDefaultProvider: (init: DefaultProviderInit) =>
+      defaultProvider({ ...init, ...filesOf(env), logger: silent }),
+    ignoreConfiguredEndpointUrls: true,
+    region: options.region ?? defaultRegion,
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
     // Self-hosted servers rarely have DNS names for their buckets.
     forcePathStyle: options.forcePathStyle ?? endpoint !== undefined,

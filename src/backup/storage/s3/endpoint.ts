@@ -1,0 +1,19 @@
+/** Checks the URL of an S3 server. */
+
+import { invalidFlags } from "../kind.ts";
+import { placeOfCredentials } from "../place.ts";
+
+/** `origin` is the flag or setting that has it. Throws BackupError InvalidConfig. */
+export function checkEndpoint(text: string, origin: string): void {
+  const url = URL.parse(text);
+  // The URL is shown in logs and statuses.
+  if (url?.username || url?.password) {
+    throw invalidFlags(
+      `${origin} holds a user name or password; put the credentials into ${placeOfCredentials()}`,
+    );
+  }
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+    const setting = origin.includes(" ") ? `${origin}, ${text},` : `${origin}=${text}`;
+    throw invalidFlags(`${setting} is not a URL such as https://s3.example.com:9000`);
+  }
+}
