@@ -4,7 +4,7 @@
  */
 import type { Logger } from "../ports/index.ts";
 import type { Method, StreamCall, UnaryCall } from "../rpc/index.ts";
-import type { Refusals } from "../server/index.ts";
+import type { Member, Refusals } from "../server/index.ts";
 import { fail, handlerFailed } from "./v3/context.ts";
 
 /** Calls that may be held at once, and the bytes of their requests; more answer TooManyRequests. */
@@ -17,26 +17,41 @@ interface Held {
 }
 
 /**
- * Methods that do not wait, unlike in etcd. A member that restarts without a quorum is never
+ * Methods that do not wait for that, unlike in etcd. A member that restarts without a quorum is never
  * published, but it may hold the last copy of the data. Its status and a backup must be available.
  */
-const atOnce: ReadonlySet<string> = new Set([
+const early: ReadonlySet<string> = new Set([
   ...["Status", "HashKV", "Snapshot"].map((name) => `/etcdserverpb.Maintenance/${name}`),
   ...["Follow", "Keep"].map((name) => `/quoinpb.Archive/${name}`),
   "/quoinpb.Clients/Top",
 ]);
 
 /**
- * Wraps the methods so that calls wait until `whenReady` calls back. Cancelled calls are dropped.
- * An exception from a delayed handler fails only its call, because the callback runs in the apply
- * loop.
+ * Wraps the methods so that calls wait until `whenReady` calls back. The early ones wait only for
+ * `whenBegun`, because the entries with which a cluster begins may turn authentication on.
  */
 export function servedWhenReady(
   methods: ReadonlyMap<string, Method>,
-  whenReady: (f: () => void) => void,
+  member: Pick<Member, "whenReady" | "whenBegun">,
   logger: Logger,
   refusals: Refusals,
 ): ReadonlyMap<string, Method> {
+  const untilBegun = heldUntil((f) => member.whenBegun(f), logger, refusals);
+  const untilReady = heldUntil((f) => member.whenReady(f), logger, refusals);
+  return new Map(
+    [...methods].map(([path, m]) => [path, early.has(path) ? untilBegun(m) : untilReady(m)]),
+  );
+}
+
+/**
+ * Cancelled calls are dropped. An exception from a delayed handler fails only its call, because the
+ * callback runs in the apply loop.
+ */
+function heldUntil(
+  whenReady: (f: () => void) => void,
+  logger: Logger,
+  refusals: Refusals,
+): (method: Method) => Method {
   let isReady = false;
   const waiting = new Map<UnaryCall | StreamCall, Held>();
   let waitingBytes = 0;
@@ -64,7 +79,7 @@ export function servedWhenReady(
       waitingBytes -= bytes;
     };
   };
-  const held = (method: Method): Method =>
+  return (method: Method): Method =>
     method.kind === "unary"
       ? {
           kind: "unary",
@@ -85,5 +100,4 @@ export function servedWhenReady(
             else hold(call, 0, () => method.open(call));
           },
         };
-  return new Map([...methods].map(([path, m]) => [path, atOnce.has(path) ? m : held(m)]));
 }

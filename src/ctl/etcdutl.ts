@@ -12,6 +12,7 @@ import {
   runProgram,
 } from "../cli/index.ts";
 import type { DataDirWork } from "./commands/offline/data-dir.ts";
+import { type FirstAuth, firstAuth, firstAuthFlags } from "./commands/offline/first-auth.ts";
 import type { HashWork } from "./commands/offline/hashkv.ts";
 import { type NewMember, newMember, newMemberFlags } from "./commands/offline/new-member.ts";
 import type { SnapshotFileWork } from "./commands/offline/snapshot-file.ts";
@@ -21,7 +22,7 @@ import type { SnapshotFileWork } from "./commands/offline/snapshot-file.ts";
  * Error.
  */
 export interface UtilWork extends DataDirWork, SnapshotFileWork, HashWork {
-  init(options: NewMember): Promise<void>;
+  init(options: NewMember, auth: FirstAuth | undefined): Promise<void>;
 }
 
 /** Loaded on demand, because it imports the storage engine and the server's boot code. */
@@ -29,11 +30,12 @@ type LoadUtilWork = () => Promise<UtilWork>;
 
 const initCommand = (load: LoadUtilWork): Command => ({
   use: "init --data-dir {output dir} [options]",
-  flags: newMemberFlags,
+  flags: [...newMemberFlags, ...firstAuthFlags],
   run: async (invocation) => {
     if (invocation.args.length > 0) throw badArgs("init takes no arguments");
+    const auth = firstAuth(invocation);
     const work = await load();
-    await attempt(work.init(newMember(invocation)));
+    await attempt(work.init(newMember(invocation), auth));
   },
 });
 

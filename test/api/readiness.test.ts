@@ -20,8 +20,11 @@ test("servedWhenReady() holds calls back until then, Status not, and forgets who
       ["/etcdserverpb.Watch/Watch", stream],
       ["/etcdserverpb.Maintenance/Status", unary("status")],
     ]),
-    (f) => {
-      ready = f;
+    {
+      whenBegun: (f) => f(),
+      whenReady: (f) => {
+        ready = f;
+      },
     },
     silent,
     new Refusals(),
@@ -69,8 +72,11 @@ test("what a held call throws ends that call alone, a broken invariant all", () 
       ["/a/Good", { kind: "unary", handle: () => void served.push("good") }],
       ["/a/Broken", fails(new AssertionError("broken"))],
     ]),
-    (f) => {
-      ready = f;
+    {
+      whenBegun: (f) => f(),
+      whenReady: (f) => {
+        ready = f;
+      },
     },
     silent,
     new Refusals(),
@@ -98,8 +104,11 @@ test("held calls are bounded in number and bytes, and keep only their own reques
   const unary: Method = { kind: "unary", handle: (request) => void served.push(request) };
   const methods = servedWhenReady(
     new Map([["/a/Put", unary]]),
-    (f) => {
-      ready = f;
+    {
+      whenBegun: (f) => f(),
+      whenReady: (f) => {
+        ready = f;
+      },
     },
     silent,
     new Refusals(),

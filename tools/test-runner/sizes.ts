@@ -57,7 +57,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/process/{continuous-backup-page,switchover/page,tenants/members,sick}.test.ts", "ci"],
   ["test/process/{copied-snapshot,defrag,moved-folders,systemd-page}.test.ts", "ci"],
   ["test/process/{older-etcd/names,own-calls,paused-leader,read-ahead}.test.ts", "ci"],
-  ["test/process/strangers/chains.test.ts", "ci"],
+  ["test/process/{first-auth,strangers/chains}.test.ts", "ci"],
   ["tools/site/test/process/site.test.ts", "ci"],
   ["**/test/process/**", "all"],
 

@@ -82,12 +82,7 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   };
   const contenders = new Contenders(context);
   const served = apiMethods(context, contenders);
-  const methods = servedWhenReady(
-    served,
-    (f) => member.whenReady(f),
-    logger,
-    member.measures.refusals,
-  );
+  const methods = servedWhenReady(served, member, logger, member.measures.refusals);
   const parts: PortParts = {
     ...options,
     methods: options.spans === undefined ? methods : withSpans(methods, options.spans),

@@ -1,6 +1,6 @@
 // Connects etcdutl's commands to the storage and boot code.
 
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { parseInitialCluster } from "../../core/membership/index.ts";
 import type { NewMember, UtilWork } from "../../ctl/index.ts";
 import {
@@ -11,7 +11,13 @@ import {
   noFaults,
   openFaults,
 } from "../../io/index.ts";
-import { checkConversion, forceNew, initDataDir, inspectDataDir } from "../../server/index.ts";
+import {
+  checkConversion,
+  forceNew,
+  initDataDir,
+  inspectDataDir,
+  Passwords,
+} from "../../server/index.ts";
 import { cloneRocksEngine, loadRocksEngine, openRocksEngine } from "../../storage/backend/index.ts";
 import { snapshotHash } from "../../storage/snapshot/index.ts";
 import { crc32c } from "../../storage/wal/index.ts";
@@ -64,7 +70,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
       readingSnapshot(path, onProgress, (from, progress) =>
         snapshotHash(from, path, { revision, progress }),
       ),
-    init: async (member: NewMember) => {
+    init: async (member: NewMember, auth) => {
       const cluster = parseInitialCluster(member.initialCluster);
       if (!cluster.ok) throw new Error(cluster.error);
       const urls = (cluster.value.get(member.name) ?? []).map((url) => url.text);
@@ -74,6 +80,10 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
           `--initial-cluster has ${member.name}=${urls.join(",")} but --initial-advertise-peer-urls is ${given.join(",")}; make them equal`,
         );
       }
+      const login = auth?.login && {
+        name: auth.login.name,
+        passwordHash: await new Passwords().hash(auth.login.password),
+      };
       await initDataDir(
         {
           name: member.name,
@@ -89,6 +99,7 @@ export function utilWork(env: NodeJS.ProcessEnv): UtilWork {
           clock: createClock(),
           sha1,
         },
+        auth && { rootUsers: auth.rootUsers, login, requestId: randomBytes(8).readBigUInt64BE() },
       );
     },
   };

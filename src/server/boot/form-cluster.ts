@@ -29,6 +29,7 @@ import {
   runningAnswerMs,
 } from "../options.ts";
 import { memberDir, tokenPath, walDirOf } from "../paths.ts";
+import { type FirstUsers, firstUserRequests } from "./first-users.ts";
 
 interface Ids {
   readonly nodeId: MemberId;
@@ -37,7 +38,8 @@ interface Ids {
 
 /**
  * Fills an empty data directory atomically, so that the member can boot into a new cluster.
- * Existing data of the same member is left unchanged. Any other data throws BootError.
+ * Existing data of the same member is left unchanged. Any other data throws BootError. With
+ * `firstUsers`, the cluster begins with authentication on.
  */
 export async function initDataDir(
   o: Pick<
@@ -45,29 +47,45 @@ export async function initDataDir(
     "name" | "dataDir" | "initialCluster" | "initialClusterToken" | "maxLearners"
   >,
   p: Pick<MemberPorts, "disk" | "faults" | "logger" | "clock" | "sha1">,
+  firstUsers?: FirstUsers,
 ): Promise<{ readonly memberId: MemberId; readonly clusterId: ClusterId }> {
   const { cluster, ids } = describeCluster(o, p);
   const made = { memberId: ids.nodeId, clusterId: ids.clusterId };
+  // Each member would salt the password differently, and their logs have to be equal.
+  if (firstUsers !== undefined && cluster.members().length > 1) {
+    throw new BootError(
+      "config",
+      "only a cluster of one member can begin with authentication; add the others once it runs",
+    );
+  }
+  const requests = firstUsers === undefined ? [] : firstUserRequests(firstUsers);
   if (await p.disk.exists(memberDir(o.dataDir))) {
     // The Job that fills a seed's volume may run again if its success was not recorded.
-    if (await holdsMember(o.dataDir, ids, p)) return made;
+    if (await holdsMember(o.dataDir, ids, requests.at(-1), p)) return made;
     throw new BootError(
       "exists",
       `data dir ${o.dataDir} already contains a member; move it aside, or give another --data-dir`,
     );
   }
-  await writeNewLog(p, o, ids, bootstrapEntries(cluster));
+  await writeNewLog(p, o, ids, bootstrapEntries(cluster, requests));
   return made;
 }
 
-/** Whether the log in `dataDir` has these member and cluster IDs. */
-async function holdsMember(dataDir: string, ids: Ids, p: LogPorts): Promise<boolean> {
+/** Whether the log in `dataDir` has these member and cluster IDs, and `request` if one is given. */
+async function holdsMember(
+  dataDir: string,
+  ids: Ids,
+  request: Uint8Array | undefined,
+  p: LogPorts,
+): Promise<boolean> {
   const walDir = walDirOf({ dataDir, walDir: undefined });
   if (!(await Wal.exists(p.disk, walDir))) return false;
   const { wal, contents } = await Wal.open(walOptions(p), walDir, (valid) => valid.at(-1)!);
   await wal.close();
   const { nodeId, clusterId } = contents.metadata;
-  return nodeId === ids.nodeId && clusterId === ids.clusterId;
+  const hasRequest =
+    request === undefined || contents.entries.some((it) => Buffer.compare(it.data, request) === 0);
+  return nodeId === ids.nodeId && clusterId === ids.clusterId && hasRequest;
 }
 
 /** With DNS discovery, replaces the initial cluster with the one in the SRV records. */
@@ -288,11 +306,9 @@ async function createLog(
   await (await Wal.create(walOptions(p), walDir, ids, first)).close();
 }
 
-/** The first entries of a new cluster's log: one conf change per member, as in etcd. */
-function bootstrapEntries(cluster: Cluster): Entry[] {
-  return cluster.members().map((m, i) => ({
-    term: term(1),
-    index: index(i + 1),
+/** The first entries of a new cluster's log: one conf change per member, as in etcd, and `requests`. */
+function bootstrapEntries(cluster: Cluster, requests: readonly Uint8Array[] = []): Entry[] {
+  const changes = cluster.members().map((m) => ({
     type: EntryType.ConfChange,
     data: raftpb.encodeConfChange({
       id: 0n,
@@ -301,6 +317,8 @@ function bootstrapEntries(cluster: Cluster): Entry[] {
       context: encodeMemberContext(m),
     }),
   }));
+  const all = [...changes, ...requests.map((data) => ({ type: EntryType.Normal, data }))];
+  return all.map((entry, i) => ({ term: term(1), index: index(i + 1), ...entry }));
 }
 
 export const walOptions = (p: LogPorts): WalOptions => ({

@@ -98,6 +98,12 @@ export class ReadIndexRounds {
     };
   }
 
+  /** Runs `f` once this member has applied `index`, however long that takes. A stop drops it. */
+  whenApplied(index: Index, f: () => void): void {
+    if (index <= this.#deps.appliedIndex()) f();
+    else this.#insert(index, [{ reply: (error) => error ?? f() }]);
+  }
+
   /** Like `waitApplied`, but also calls back once a read index shows that `index` was not committed before this call. */
   waitIfCommitted(index: Index, timeoutMs: number, reply: ReadReply): Cancel {
     const caller = { ended: false };
