@@ -90,7 +90,7 @@ test(
       replicas: 3,
       storage: { size: "1Gi", storageClassName: "sized" },
       tls: { client: { mode: "Operator" }, peer: { mode: "Operator" } },
-      auth: { enabled: true, skipClientCheck: true, secretRef: { name: "root" } },
+      auth: { enabled: true, secretRef: { name: "root" } },
     });
     await cluster.reaches("Ready", "True");
     await assertSpread();

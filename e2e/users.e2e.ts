@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { latestRelease } from "../rigs/releases.ts";
 import { NotYet } from "../rigs/until.ts";
 import { Client, isEtcdError } from "../src/client/index.ts";
-import { conditionOf } from "../src/operator/types/index.ts";
+import { conditionOf, type EtcdClusterStatus } from "../src/operator/types/index.ts";
 import {
   type Access,
   Backups,
@@ -15,6 +16,7 @@ import {
   kubectlQuoin,
   on,
   Restores,
+  Stranger,
   secondsSince,
   secretField,
   TestCluster,
@@ -22,6 +24,7 @@ import {
   useNamespace,
   Writers,
 } from "./rig/index.ts";
+import { loadRelease } from "./rig/releases.ts";
 
 const namespace = useNamespace("users", async () => {
   const resources = { requests: { storage: "1Gi" } };
@@ -30,9 +33,79 @@ const namespace = useNamespace("users", async () => {
 });
 const vault = new TestCluster(namespace, "vault");
 const plain = new TestCluster(namespace, "plain");
+const born = new TestCluster(namespace, "born");
 const storage = { size: "1Gi" };
 const destination = { pvc: { claimName: "shelf" } };
 const modes = (mode: string) => ({ client: { mode }, peer: { mode } });
+
+test(
+  "a new cluster refuses a stranger at each pod from its first moment, whatever its users look like",
+  on(born, async (t) => {
+    await define(born, "EtcdRole", "till", { permissions: [readWrite("/till/")] });
+    const authentication = { type: "Password" };
+    await define(born, "EtcdUser", "till", { authentication, roles: ["till"] });
+    await define(born, "EtcdUser", "leaver", { authentication, roles: ["till"] });
+    await define(born, "EtcdUser", "typo", { authentication, roles: ["tlil"] });
+    await born.apply({ replicas: 3, storage, tls: modes("Disabled"), auth: { enabled: true } });
+    assert.match(await authBlock(born), /spec\.auth\.secretRef/);
+    assert.deepEqual(await born.volumes(), []);
+
+    await using stranger = new Stranger(born);
+    await apply("v1", "Secret", "born-root", { stringData: { username: "boss", password: "x\n" } });
+    await born.patch({ auth: { secretRef: { name: "born-root" } } });
+    await born.settled(3);
+    await born.reaches("Ready", "True");
+    t.diagnostic(await stranger.wasRefusedBy(3));
+
+    await ready("etcduser/till");
+    await ready("etcduser/leaver");
+    const loginOf = async (name: string) => {
+      const password = await secretField(namespace, `${name}-credentials`, "password");
+      return { ...(await born.access()), user: { name, password } };
+    };
+    using till = new Client(await loginOf("till"));
+    await until("the first write", () => till.kv.put("/till/a", "1"));
+    await denied(() => till.kv.get("/other"));
+
+    const leaver = await loginOf("leaver");
+    await born.etcdctl("--user=boss:x", "user", "add", "by-hand:x");
+    const backups = new Backups(namespace, born.name);
+    await backups.begin("born", { destination });
+    await backups.succeeded("born");
+    await born.kubectl("delete", "etcduser/leaver");
+    await born.statusShows("the deletion", ({ auth }) => `${auth?.deleted?.users}` === "leaver");
+    const restores = new Restores(namespace);
+    await restores.begin("born", born.name, { source: { backupRef: { name: "born" } } });
+    await restores.reaches("born", "Completed");
+    const users = await until("the users", () => born.etcdctl("--user=boss:x", "user", "list"));
+    assert.equal(users, "boss\nby-hand\nroot\ntill\ntypo\n");
+    using returned = new Client(leaver);
+    await assert.rejects(returned.kv.get("/till/a"), (error) => isEtcdError(error, "AuthFailed"));
+    await born.delete();
+  }),
+);
+
+const pinned = new TestCluster(namespace, "pinned");
+
+test(
+  "a new cluster with the previous release's image starts no member, until it gets the present one",
+  on(pinned, async () => {
+    const named = (reference: string) => {
+      const [, repository, tag] = /^(.*):([^:]*)$/.exec(reference) ?? [];
+      return { image: { repository, tag } };
+    };
+    const old = named(await loadRelease(latestRelease));
+    const auth = { enabled: true };
+    await pinned.apply({ replicas: 1, storage, tls: modes("Operator"), auth, ...old });
+    assert.match(await authBlock(pinned), /Quoin 0\.17 or later/);
+    assert.deepEqual(await pinned.pods(), []);
+    await using stranger = new Stranger(pinned);
+    await pinned.patch(named(image));
+    await pinned.reaches("Ready", "True");
+    await stranger.wasRefusedBy(1);
+    await pinned.delete();
+  }),
+);
 
 test(
   "authentication waits for a user for each certificate name, and then locks nobody out",
@@ -174,6 +247,13 @@ test(
     assert.equal(await plain.etcdctl("put", "/other", "x"), "OK\n");
   }),
 );
+
+async function authBlock(cluster: TestCluster): Promise<string> {
+  const find = (status?: EtcdClusterStatus) =>
+    status?.conditions?.find((it) => it.type === "Degraded" && it.reason === "AuthBlocked");
+  const { status } = await cluster.statusReaches("AuthBlocked", (it) => find(it) !== undefined);
+  return find(status)?.message ?? "";
+}
 
 const readWrite = (prefix: string) => ({ access: "ReadWrite", prefix });
 

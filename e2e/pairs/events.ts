@@ -140,7 +140,10 @@ const events: Record<string, ClusterEvent> = {
     async finish(s) {
       await s.cluster.statusReaches("the members", ({ hibernation }) => hibernation === undefined);
       const printed = await restoreInPlace(s, "first", "v1.2-rollback");
-      assert.equal(/users without an EtcdUser: "leaver"/.test(printed), s.hasAuth, printed);
+      // The operator has deleted "leaver" again.
+      assert.doesNotMatch(printed, /users without an EtcdUser/);
+      const { auth } = (await s.cluster.get()).status ?? {};
+      assert.deepEqual(auth?.deleted?.users, s.hasAuth ? ["leaver"] : undefined);
       assert.ok((await s.restores.get("v1.2-rollback")).status?.safetyBackup);
       s.value = "in the backup";
     },

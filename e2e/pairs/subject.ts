@@ -61,7 +61,7 @@ export class Subject {
       replicas: this.replicas,
       storage: { size: "1Gi" },
       tls: tls === "given Secrets" ? await this.#giveSecrets() : { client: mode, peer: mode },
-      ...(this.hasAuth ? { auth: { enabled: true, skipClientCheck: true, ...login } } : {}),
+      ...(this.hasAuth ? { auth: { enabled: true, ...login } } : {}),
       ...(state === "supervised" ? { updateStrategy: { type: "Supervised" } } : {}),
       ...more,
     });

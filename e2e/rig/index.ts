@@ -31,6 +31,7 @@ export { installRelease, loadRelease } from "./releases.ts";
 export { RestartRecord } from "./restart-record.ts";
 export { Restores } from "./restores.ts";
 export { TestS3 } from "./s3.ts";
+export { Stranger } from "./stranger.ts";
 export { applySecretsAndUsers } from "./users.ts";
 export { useVault } from "./vault.ts";
 export { Writers } from "./writers.ts";

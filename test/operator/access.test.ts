@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { requestNamed } from "./restores.ts";
 import { run } from "./story.ts";
 import { World } from "./world.ts";
 
@@ -70,4 +71,65 @@ test("members that refuse the operator without a quorum have lost it", () => {
   run(world);
   assert.equal(condition(world, "Available")?.reason, "QuorumLost");
   assert.notEqual(world.cluster.status?.incident, undefined);
+});
+
+const login = { enabled: true, secretRef: { name: "a-root" } };
+const small = { replicas: 1, storage: { size: "1Gi" } };
+
+test("a new cluster with authentication gets no volume until the operator has a login", () => {
+  const world = new World("a", { ...small, auth: { enabled: true } });
+  run(world);
+  assert.equal(world.volumes.size, 0);
+  assert.equal(condition(world, "Degraded")?.reason, "AuthBlocked");
+  assert.match(condition(world, "Degraded")?.message ?? "", /spec\.auth\.secretRef/);
+  world.edit({ auth: login });
+  run(world);
+  assert.deepEqual(
+    [...world.volumes.values()].map((it) => it.hasAuth),
+    [true],
+  );
+});
+
+test("a new cluster with authentication does not start with the v2 API, which would be open", () => {
+  for (const [v2, advice] of [
+    [{ etcdOptions: { enableV2: true } }, /remove spec\.etcdOptions\.enableV2/],
+    [{ extraArgs: ["--enable-v2"] }, /remove --enable-v2 from spec\.extraArgs/],
+  ] as const) {
+    const world = new World("a", { ...small, auth: login, ...v2 });
+    run(world);
+    assert.equal(world.volumes.size, 0);
+    assert.match(condition(world, "Degraded")?.message ?? "", advice);
+    world.edit({ etcdOptions: {}, extraArgs: [] });
+    run(world);
+    world.edit(v2);
+    run(world);
+    assert.equal(condition(world, "Available")?.status, "True");
+    assert.equal(condition(world, "Degraded")?.status, "False");
+  }
+});
+
+test("a seed that refuses a changed login can be made again", () => {
+  const world = new World("a", { ...small, auth: login });
+  world.denied = "etcdserver: authentication failed, invalid user ID or password";
+  run(world);
+  const [seed = ""] = world.sets.keys();
+  const advice = `delete pvc/data-${seed} statefulset/${seed}`;
+  assert.ok(condition(world, "Degraded")?.message.endsWith(advice));
+  for (const objects of [world.volumes, world.sets, world.pods]) objects.clear();
+  world.denied = undefined;
+  run(world);
+  assert.equal(condition(world, "Available")?.status, "True");
+});
+
+test("a restore in place deletes the deleted users again before the old members stop", () => {
+  const world = new World("a", { ...small, auth: login });
+  run(world);
+  const deleted = { token: world.cluster.status?.clusterToken ?? "", users: ["leaver", "later"] };
+  world.setStatus({ ...world.cluster.status, auth: { enabled: true, deleted } });
+  world.seedAccess = { isPrepared: true, others: ["by-hand", "leaver"] };
+  world.restoreResult = 1100;
+  world.request = requestNamed("r1");
+  const steps = run(world).filter((it) => /prepareAccess|delete StatefulSet/.test(it));
+  assert.match(steps.join("\n"), /^ +prepareAccess \S+ enable=true delete=leaver\n +delete Stat/);
+  assert.deepEqual(world.seedAccess.others, ["by-hand"]);
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthController } from "../../src/operator/auth/controller.ts";
+import { deletedMax } from "../../src/operator/auth/plan/deleted.ts";
 import { isIssuedBy, readCertificate } from "../../src/pki/index.ts";
 import { describeUsers } from "../../src/plugin/status/users.ts";
 import { AuthWorld, emptyStore, hourMs } from "./auth-world.ts";
@@ -353,4 +354,86 @@ test("a restore's token is reported only after the restored data has the present
   assert.equal(planAuth(world.observe()).status?.appliedToken, undefined);
   world.run();
   assert.equal(world.status.appliedToken, "t2");
+});
+
+test("a restore brings back no user or role that the operator has deleted, and keeps all others", () => {
+  const names = ["a", "b", "c"];
+  let deletedAgain = 0;
+  for (let seed = 1; seed <= 60; seed++) {
+    let x = seed;
+    const below = (n: number): number => {
+      x = (x * 48_271) % 2_147_483_647;
+      return (x >> 4) % n;
+    };
+    const world = new AuthWorld("Disabled");
+    const kind = seed % 3 === 0 ? "role" : "user";
+    const resources = kind === "role" ? world.roles : world.users;
+    const stored = () => (kind === "role" ? world.store.roleNames() : world.store.userNames());
+    const add = (name: string) =>
+      world.change(
+        kind === "role"
+          ? { kind: "addRole", role: name }
+          : { kind: "addUser", user: name, password: "x" },
+      );
+    const define = (name: string, deletionPolicy: "Delete" | "Retain") =>
+      kind === "role"
+        ? world.role(name, { deletionPolicy })
+        : world.user(name, { deletionPolicy, authentication: password });
+    /** The names whose last owner was a resource that has been deleted. */
+    const withdrawn = new Set<string>();
+    const backups: string[][] = [[]];
+    for (let round = 0; round < 40; round++) {
+      const name = names[below(names.length)] ?? "";
+      const what = below(6);
+      let expected = stored();
+      if (what === 0) {
+        define(name, below(3) === 0 ? "Retain" : "Delete");
+        withdrawn.delete(name);
+      } else if (what < 3 && resources.has(name)) {
+        if (resources.get(name)?.spec.deletionPolicy === "Delete") withdrawn.add(name);
+        resources.delete(name);
+      } else if (what === 3 && below(3) === 0 && !expected.includes(name)) {
+        add(name);
+        expected = stored();
+        withdrawn.delete(name);
+      } else if (what === 4) backups.push(expected);
+      else if (what === 5) {
+        expected = backups[below(backups.length)] ?? [];
+        world.store = emptyStore();
+        expected.forEach(add);
+        deletedAgain += expected.filter((it) => withdrawn.has(it)).length;
+        const status = { ...world.cluster.status, clusterToken: `t${round}` };
+        world.cluster = { ...world.cluster, status };
+      }
+      // The operator may first find no member, or be unable to list the resources.
+      world.isDown = below(4) === 0;
+      if (below(4) === 0) {
+        const listProblem = { reason: "DefinitionOutdated", message: "" } as const;
+        world.override = { users: [], roles: [], listProblem };
+      }
+      world.run();
+      Object.assign(world, { isDown: false, override: {} });
+      world.run();
+      const kept = [...expected.filter((it) => !withdrawn.has(it)), ...resources.keys()];
+      assert.deepEqual(stored(), [...new Set(kept)].sort(), `seed ${seed}, round ${round}`);
+    }
+  }
+  assert.ok(deletedAgain > 20, `${deletedAgain} names were deleted again`);
+});
+
+test("the oldest deleted name makes room, and a promoted standby keeps the other side's users", () => {
+  const world = enabled();
+  const users = Array.from({ length: deletedMax }, (_, at) => `u${at}`);
+  const change = (status: object): void => {
+    world.cluster = { ...world.cluster, status: { ...world.cluster.status, ...status } };
+  };
+  change({ auth: { ...world.status, deleted: { token: "t", users } } });
+  world.users.delete("app");
+  world.run();
+  assert.deepEqual(world.status.deleted?.users, [...users.slice(1), "app"]);
+  world.change({ kind: "addUser", user: "app", password: "of the other side" });
+  const transition = { kind: "Restore", phase: "Completed", token: "t2", restore: { standby: {} } };
+  change({ clusterToken: "t2", transition });
+  assert.deepEqual(world.run(), []);
+  assert.deepEqual(world.status.deleted, { token: "t2", users: users.slice(1) });
 });

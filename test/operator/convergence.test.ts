@@ -259,6 +259,70 @@ test("plan() restores beside the serving members, deletes no old volume, and end
   assert.ok(ends.has("Completed") && ends.has("Failed"), [...ends].join());
 });
 
+/**
+ * The same two operators form a cluster, empty or from a backup without authentication. Until its
+ * seed has a volume with data, the user turns authentication on, and changes the login and the
+ * image. Jobs are deleted by hand.
+ */
+function forming(seed: number, rounds: number): World {
+  const below = random(seed);
+  const pick = <T>(...all: T[]): T => all[below(all.length)] as T;
+  const someAuth = () => ({ enabled: true, ...pick({}, { secretRef: { name: pick("x", "y") } }) });
+  const restore = { source: { backupRef: { name: "b1" } } };
+  const world = new World("a", {
+    replicas: 1 + below(3),
+    storage: { size: "1Gi" },
+    ...(seed % 2 === 0 && { auth: someAuth() }),
+    ...(seed % 3 === 0 && { bootstrap: { restore } }),
+  });
+  playRestore(world, "backup", ["b1"]);
+  world.restoreResult = 1_000_000_100;
+  world.oldImage = "quoin:0.16.0";
+  if (seed % 20 < 2) world.defaultTls = "Operator";
+  const stale: Stale[] = [];
+  const isFilled = () => [...world.volumes.values()].some((it) => it.initialCluster !== undefined);
+  for (let i = 0; i < rounds; i++) {
+    const what = below(24);
+    // A step that was decided before an edit counts as taken before it.
+    const mayEdit = !isFilled() && !stale.some(({ step }) => step.kind === "patchVolume");
+    if (what === 0 && mayEdit) world.edit({ auth: someAuth() });
+    else if (what === 1 && mayEdit) world.edit({ version: pick("0.16.0", "1.0.0") });
+    else if (what === 2 && mayEdit) world.jobs.clear();
+    else if (what < 6) remember(world, stale);
+    else if (what < 12) actLate(world, stale.shift());
+    else if (what < 19) reconcile(world);
+    else world.tick();
+    assertProtected(world, `seed ${seed}, round ${i}`);
+  }
+  return world;
+}
+
+function assertProtected(world: World, told: string): void {
+  const { spec, status } = world.cluster;
+  if (spec.auth?.enabled !== true || world.sets.size === 0) return;
+  assert.equal(world.volumes.get(status?.seed ?? "")?.hasAuth, true, `${told}: the seed is open`);
+  assert.ok(spec.auth.secretRef ?? status?.tls, `${told}: the operator has no login`);
+}
+
+test("plan() starts no member of a new cluster without the authentication that its spec asks for, when two operators act on old views", () => {
+  const ends = new Set<string>();
+  for (let seed = 1; seed <= 120; seed++) {
+    const world = forming(seed, 120);
+    run(world, [], 800);
+    const told = `seed ${seed}: ${JSON.stringify(world.cluster.status?.conditions)}`;
+    assertProtected(world, told);
+    const degraded = conditionOf(world.cluster, "Degraded");
+    if (world.sets.size > 0) continue;
+    assert.equal(degraded?.reason, "AuthBlocked", told);
+    ends.add(/spec\.auth\.secretRef|spec\.version/.exec(degraded.message)?.[0] ?? told);
+    world.edit({ version: "1.0.0", auth: { enabled: true, secretRef: { name: "x" } } });
+    run(world, [], 800);
+    assertProtected(world, told);
+    assert.equal(votersOf(world).length, world.cluster.spec.replicas, told);
+  }
+  assert.deepEqual([...ends].sort(), ["spec.auth.secretRef", "spec.version"]);
+});
+
 test("plan() lists members without a published name in an --initial-cluster too", () => {
   const world = new World("a", { replicas: 5, storage: { size: "1Gi" } });
   world.unpublished = true;

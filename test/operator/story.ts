@@ -80,7 +80,7 @@ export function stepText(step: Step): string {
     case "delete":
       return `${step.kind} ${step.target} ${step.name}`;
     case "prepareAccess":
-      return `prepareAccess ${step.member} enable=${step.access.enable}`;
+      return `prepareAccess ${step.member} enable=${step.access.enable}${step.access.deletedUsers.map((it) => ` delete=${it}`).join("")}`;
     case "annotatePod":
       return `annotate ${step.name} ${JSON.stringify(step.annotations)}`;
     case "resizePod":

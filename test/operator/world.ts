@@ -97,6 +97,8 @@ export interface VolumeState {
   data?: string;
   /** The end of the log on it. The default is the cluster's position. */
   log?: { lastLogTerm: number; lastLogIndex: number };
+  /** Whether the Job that first wrote its data has enabled authentication. A later Job changes nothing. */
+  hasAuth?: boolean;
   /** The token of the last force-new on it. */
   forced?: string;
   source?: string;
@@ -144,6 +146,8 @@ interface JobState {
   source?: string;
   /** The command its pod runs: "util init", "util force-new", "backup restore" or "backup standby". */
   command: string;
+  enablesAuth?: boolean;
+  unknownFlag?: string;
   report?: JobReport;
   secretVersions?: SecretVersions | undefined;
 }
@@ -230,7 +234,7 @@ export class World {
   readonly gated = new Set<string>();
   /** What members report about their client port. Undefined: they are too old for that. */
   clientPort: Probe["clientPort"] = { plainClients: [], authEnabled: false };
-  /** Members that run this image report no `clientPort`. */
+  /** Members that run this image report no `clientPort`, and its Jobs lack --enable-auth. */
   oldImage: string | undefined;
   certificateUsers: NonNullable<Observed["certificateUsers"]> = [];
   /** When true nothing happens by itself. */
@@ -535,6 +539,7 @@ export class World {
               deleting: false,
               ...(job.source ? { source: job.source } : {}),
               ...(job.report ? { report: job.report } : {}),
+              ...(job.unknownFlag ? { unknownFlag: job.unknownFlag } : {}),
               secretVersions: job.secretVersions,
             },
           }
@@ -652,7 +657,11 @@ export class World {
         return;
       }
       case "prepareAccess":
-        this.seedAccess = { others: [], ...this.seedAccess, isPrepared: true };
+        this.seedAccess = {
+          others:
+            this.seedAccess?.others.filter((it) => !step.access.deletedUsers.includes(it)) ?? [],
+          isPrepared: true,
+        };
         return;
       case "memberAdd": {
         this.#needQuorum();
@@ -763,7 +772,14 @@ export class World {
     const command = (pod?.containers[0]?.args ?? []).slice(0, 2).join(" ");
     const secretVersions = recordedSecretVersions(object.metadata.annotations);
     const uid = this.next("job");
-    this.jobs.set(member, { uid, digest, done: false, command, secretVersions, ...order });
+    const { args = [], env = [], image } = pod?.containers[0] ?? {};
+    const access = env.find((it) => it.name === "BACKUP_ACCESS")?.value ?? "{}";
+    const hasFlag = args.includes("--enable-auth");
+    const auth = {
+      enablesAuth: hasFlag || JSON.parse(access).enable === true,
+      ...(hasFlag && image === this.oldImage && { unknownFlag: "--enable-auth" }),
+    };
+    this.jobs.set(member, { uid, digest, done: false, command, secretVersions, ...order, ...auth });
   }
 
   #apply(object: KubeObject, uid: string | undefined): void {
@@ -865,10 +881,12 @@ export class World {
     for (const [member, job] of this.jobs) {
       const volume = this.volumes.get(member);
       if (job.done || volume === undefined || this.badDigests.has(job.digest)) continue;
+      if (job.unknownFlag !== undefined) continue;
       if (job.command.startsWith("backup ") && !this.#restore(job, volume)) continue;
       const isRecovery = job.command === "util force-new" && volume.forced !== volume.token;
       if (volume.data === undefined || isRecovery) {
         if (isRecovery) volume.forced = volume.token;
+        else volume.hasAuth = job.enablesAuth === true;
         volume.data = this.next("id");
         this.formed += 1;
       }

@@ -133,12 +133,22 @@ test("the operator turns authentication on if the Job has not", async () => {
   await using seed = await seedOf(keys.open, undefined, present);
   const { admin, endpoint } = seed;
   assert.equal((await admin.seedAccess(endpoint, wanted, signal)).isPrepared, false);
-  await admin.prepareAccess(endpoint, wanted, signal);
+  await admin.prepareAccess(endpoint, { ...wanted, deletedUsers: [] }, signal);
   assert.deepEqual(await admin.seedAccess(endpoint, wanted, signal), {
     isPrepared: true,
     others: [],
   });
   await assert.rejects(seed.as().kv.get("key"), refusedAs("UserEmpty"));
+});
+
+test("the operator deletes a user again on the seed, and may repeat that", async () => {
+  const wanted = { rootUsers: [], enable: true, deletedUsers: [shop.name] };
+  await using seed = await seedOf(keys.locked, wanted, present);
+  const { admin, endpoint } = seed;
+  await admin.prepareAccess(endpoint, wanted, signal);
+  await admin.prepareAccess(endpoint, wanted, signal);
+  assert.deepEqual((await admin.seedAccess(endpoint, wanted, signal)).others, ["no-password"]);
+  await assert.rejects(seed.as(shop).kv.get("key"), refusedAs("AuthFailed"));
 });
 
 test("without BACKUP_ACCESS the passwords of the backup stay", async () => {

@@ -36,6 +36,7 @@ const rounds = [
 const commitsByFile: Readonly<Record<string, readonly string[]>> = {
   "e2e/hosting.e2e.ts": [releaseBeforeQuotas],
   "e2e/upgrade.e2e.ts": [firstRelease, latestRelease],
+  "e2e/users.e2e.ts": [latestRelease],
 };
 
 const roundOf = (file: string): (typeof rounds)[number] | undefined =>

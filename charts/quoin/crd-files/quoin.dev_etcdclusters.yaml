@@ -1834,8 +1834,8 @@ spec:
                   properties:
                     enabled:
                       description: >-
-                        True enables authentication once every certificate name of the last 24 hours has a user. False disables
-                        it. If omitted, the operator leaves authentication as it is.
+                        With true, a new cluster has authentication from its start. A running cluster gets it once every certificate
+                        name of the last 24 hours has a user. False disables it. If omitted, the operator leaves authentication as it is.
                       type: boolean
                     ignoredClients:
                       description: >-
@@ -1847,8 +1847,8 @@ spec:
                       items: {type: string, maxLength: 256}
                     skipClientCheck:
                       description: >-
-                        Enables authentication without checking who connects. A cluster without client TLS needs this, because
-                        its members cannot tell clients apart.
+                        Enables authentication in a running cluster without checking who connects. One without client TLS needs this,
+                        because its members cannot tell clients apart.
                       type: boolean
                     secretRef:
                       description: >-
@@ -2209,6 +2209,14 @@ spec:
                     usersWithoutResource: {type: array, items: {type: string}, description: "The users that are not the operator's and have no EtcdUser. At most 256."}
                     users: {type: array, items: {type: string}, description: "The users that the operator deletes once their EtcdUser is gone."}
                     roles: {type: array, items: {type: string}, description: "The roles that the operator deletes once their EtcdRole is gone."}
+                    deleted:
+                      description: The users and roles that the operator has deleted. It deletes them again if a restore brings them back.
+                      type: object
+                      required: [token]
+                      properties:
+                        token: {type: string, description: "The token of the cluster that was last found to lack them."}
+                        users: {type: array, items: {type: string}, description: "The last 1024, oldest first."}
+                        roles: {type: array, items: {type: string}, description: "The last 1024, oldest first."}
                 tlsPorts:
                   description: The sources of certificates, and the progress of a switch of TLS. A port that is absent is as status.tls says.
                   type: object

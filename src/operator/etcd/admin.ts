@@ -139,6 +139,11 @@ export interface MemberUser {
   readonly password: string;
 }
 
+/** What the operator changes on a running seed. */
+export interface SeedChanges extends WantedAccess {
+  readonly deletedUsers: readonly string[];
+}
+
 /** The users of a restored seed. */
 export interface SeedAccess {
   /** Authentication and the operator's users are as wanted. */
@@ -248,8 +253,8 @@ export interface EtcdAdmin {
   survey(endpoint: string, signal: AbortSignal): Promise<SourceSurvey>;
   /** Rejects with AccessDenied if neither the password nor the certificate has the role root. */
   seedAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<SeedAccess>;
-  /** Makes the changes after which `seedAccess` reports the seed as prepared. */
-  prepareAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<void>;
+  /** Makes the changes after which `seedAccess` reports the seed as prepared, and deletes the users. */
+  prepareAccess(endpoint: string, wanted: SeedChanges, signal: AbortSignal): Promise<void>;
   /** Closes connections that have not been used recently. */
   tidy(): void;
   close(): void;

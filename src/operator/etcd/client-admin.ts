@@ -27,6 +27,7 @@ import {
   type MemberUser,
   type QuotaList,
   type SeedAccess,
+  type SeedChanges,
   type SourceSurvey,
 } from "./admin.ts";
 import { BoundedClient } from "./bounded-client.ts";
@@ -263,7 +264,7 @@ export class ClientAdmin implements EtcdAdmin {
     return readSeedAccess(this.#seedLogin(endpoint), wanted, signal);
   }
 
-  prepareAccess(endpoint: string, wanted: WantedAccess, signal: AbortSignal): Promise<void> {
+  prepareAccess(endpoint: string, wanted: SeedChanges, signal: AbortSignal): Promise<void> {
     return prepareSeedAccess(this.#seedLogin(endpoint), wanted, signal);
   }
 

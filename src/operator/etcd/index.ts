@@ -13,6 +13,7 @@ export {
   type MemberUser,
   type QuotaList,
   type SeedAccess,
+  type SeedChanges,
   type SourceSurvey,
 } from "./admin.ts";
 export {

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { WantedAccess } from "../../backup/index.ts";
-import { AccessDenied, type MemberUser, type SeedAccess } from "./admin.ts";
+import { AccessDenied, type MemberUser, type SeedAccess, type SeedChanges } from "./admin.ts";
 import {
   type AuthChange,
   AuthSession,
@@ -34,11 +34,14 @@ export async function readSeedAccess(
 
 export async function prepareSeedAccess(
   seed: SeedLogin,
-  wanted: WantedAccess,
+  wanted: SeedChanges,
   signal: AbortSignal,
 ): Promise<void> {
   using stack = new DisposableStack();
-  const { session, changes } = await inspect(seed, wanted, stack, signal);
+  const { session, stored, changes } = await inspect(seed, wanted, stack, signal);
+  for (const user of wanted.deletedUsers) {
+    if (stored.users.has(user)) await session.change({ kind: "deleteUser", user }, signal);
+  }
   for (const change of changes) await session.change(change, signal);
 }
 

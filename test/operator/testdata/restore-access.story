@@ -1,6 +1,7 @@
 # No client reaches a seed before its users are read and prepared. The result names the users that came back.
-create {auth: {enabled: true}}
+create {}
 quietly
+edit {auth: {enabled: true}}
 restores 1100
 restore r1
 # Without TLS and without a password, authentication would lock the operator out.

@@ -79,12 +79,12 @@ function refusal(
  * The operator deletes no other names.
  */
 export const namesToDelete = (
-  recorded: readonly string[] | undefined,
+  recorded: readonly string[],
   { accepted }: NameClaims<unknown>,
   stored: ReadonlyMap<string, unknown>,
   reserved: readonly string[],
 ): string[] =>
-  (recorded ?? []).filter((it) => !accepted.has(it) && stored.has(it) && !reserved.includes(it));
+  recorded.filter((it) => !accepted.has(it) && stored.has(it) && !reserved.includes(it));
 
 /**
  * The names to write to status.auth before they are created, so that the operator deletes them once

@@ -1,9 +1,9 @@
 /** Plans the operator's own users, and switches authentication on or off. */
 
 import { isDeepStrictEqual } from "node:util";
-import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { quoted } from "../../../lib/text/quoted.ts";
 import { hasTls } from "../../cluster/objects/index.ts";
+import { longPasswordProblem } from "../../cluster/observe/index.ts";
 import { ensureUser, type StoredAuth } from "../../etcd/index.ts";
 import {
   type AuthProblem,
@@ -36,6 +36,8 @@ interface EnableOrDisablePlan {
  * backup Job must be able to log in. For example, if a client with the common name `api` connected
  * an hour ago and has no user, the plan has no step and reports ClientsWithoutUser.
  *
+ * A new cluster does not come here with authentication off: its seed's Job has enabled it.
+ *
  * After a restore the risk is the opposite one. If authentication was enforced before and the
  * restored data has it off, it is enabled as soon as the operator's own users are in place.
  */
@@ -66,7 +68,7 @@ export function planEnableOrDisable(
 /** Why the operator could not log in with authentication on. */
 function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem | undefined {
   const { user, userProblem, certificateName } = operator;
-  const secret = cluster.spec.auth?.secretRef?.name;
+  const secret = cluster.spec.auth?.secretRef?.name ?? "";
   const invalid = (message: string): AuthProblem => ({ reason: "UserSecretInvalid", message });
   if (userProblem !== undefined) return invalid(userProblem);
   if (user === undefined) {
@@ -78,14 +80,8 @@ function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem 
     );
     return { reason: "OperatorNeedsPassword", message };
   }
-  if (Buffer.byteLength(user.password) > passwordBytesMax) {
-    return invalid(
-      explainStop(
-        `the password in Secret ${secret} is too long`,
-        `shorten it to ${passwordBytesMax} bytes`,
-      ),
-    );
-  }
+  const tooLong = longPasswordProblem(secret, user);
+  if (tooLong !== undefined) return invalid(tooLong);
   if (logins.get(user.name) !== "noPassword") return undefined;
   return invalid(
     explainStop(

@@ -31,6 +31,7 @@ import {
   operatorUserNames,
 } from "./claims.ts";
 import { clientStatus } from "./clients.ts";
+import { deletableNames, deletedStatus } from "./deleted.ts";
 import { failingResource, planEnableOrDisable } from "./enable.ts";
 import { planRole } from "./roles.ts";
 import {
@@ -48,9 +49,9 @@ import { planUser } from "./users.ts";
 
 /** Whether the operator has to read the cluster's users and roles. */
 export function managesAuth(observed: Pick<ObservedAuth, "cluster" | "users" | "roles">): boolean {
-  const { users = [], roles = [] } = observed.cluster.status?.auth ?? {};
+  const { users = [], roles = [], deleted } = observed.cluster.status?.auth ?? {};
   const count = observed.users.length + observed.roles.length + users.length + roles.length;
-  return count > 0 || observed.cluster.spec.auth?.enabled !== undefined;
+  return count > 0 || deleted !== undefined || observed.cluster.spec.auth?.enabled !== undefined;
 }
 
 export function planAuth(observed: ObservedAuth): AuthPlan {
@@ -90,6 +91,7 @@ interface AuthWork {
   readonly problem: AuthProblem | undefined;
   readonly users: readonly string[];
   readonly roles: readonly string[];
+  readonly deleted: AuthStatus["deleted"];
 }
 
 function planWithMembers(
@@ -98,14 +100,18 @@ function planWithMembers(
   users: NameClaims<EtcdUser>,
   roles: NameClaims<EtcdRole>,
 ): AuthWork {
-  const old = observed.cluster.status?.auth;
   const usersToDelete = namesToDelete(
-    old?.users,
+    deletableNames(observed.cluster, "users"),
     users,
     stored.users,
     operatorUserNames(observed.operator),
   );
-  const rolesToDelete = namesToDelete(old?.roles, roles, stored.roles, ["root"]);
+  const rolesToDelete = namesToDelete(
+    deletableNames(observed.cluster, "roles"),
+    roles,
+    stored.roles,
+    ["root"],
+  );
   const roleTasks = [...roles.accepted.values()].map((role) => planRole(role, stored));
   const added = roleTasks.flatMap(({ steps: [first] }) =>
     first?.kind === "addRole" ? [first.role] : [],
@@ -136,6 +142,7 @@ function planWithMembers(
     problem: enablingPlan.problem ?? (isPending ? failingResource(subject, own) : undefined),
     users: namesToRecord(users, usersToDelete),
     roles: namesToRecord(roles, rolesToDelete),
+    deleted: deletedStatus(observed, stored, { users, roles }),
   };
 }
 
@@ -177,7 +184,13 @@ function planWithoutMembers(
   // its resource changes to deletionPolicy Retain.
   const kept = (names: readonly string[] = [], { accepted }: NameClaims<EtcdUser | EtcdRole>) =>
     names.filter((name) => accepted.get(name)?.spec.deletionPolicy !== "Retain");
-  return { tasks, problem, users: kept(old?.users, users), roles: kept(old?.roles, roles) };
+  return {
+    tasks,
+    problem,
+    users: kept(old?.users, users),
+    roles: kept(old?.roles, roles),
+    deleted: old?.deleted,
+  };
 }
 
 function awaitCluster(cluster: EtcdCluster): UserSummary {
@@ -236,6 +249,7 @@ function buildStatus(observed: ObservedAuth, work: AuthWork): AuthStatus | undef
     ...(others.length > 0 ? { usersWithoutResource: others } : {}),
     ...(work.users.length > 0 ? { users: work.users } : {}),
     ...(work.roles.length > 0 ? { roles: work.roles } : {}),
+    ...(work.deleted && { deleted: work.deleted }),
   };
   return old === undefined && Object.keys(status).length === 0 ? undefined : status;
 }

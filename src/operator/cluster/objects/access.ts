@@ -9,13 +9,16 @@ import type { EtcdCluster, V1EnvVar } from "../../types/index.ts";
  * The user of spec.auth.secretRef. Uses variables, because flags are visible in the pod's spec and
  * older images would reject them.
  */
-export function userEnv(cluster: EtcdCluster): V1EnvVar[] {
-  const name = cluster.spec.auth?.secretRef?.name;
+export const userEnv = (cluster: EtcdCluster): V1EnvVar[] =>
+  loginEnv(cluster.spec.auth?.secretRef?.name, "BACKUP");
+
+/** The login in the Secret `name`, in the variables that `program` reads. */
+export function loginEnv(name: string | undefined, program: "BACKUP" | "INIT"): V1EnvVar[] {
   if (name === undefined) return [];
   const of = (key: string) => ({ valueFrom: { secretKeyRef: { name, key } } });
   return [
-    { name: "BACKUP_USER", ...of("username") },
-    { name: "BACKUP_PASSWORD", ...of("password") },
+    { name: `${program}_USER`, ...of("username") },
+    { name: `${program}_PASSWORD`, ...of("password") },
   ];
 }
 

@@ -20,7 +20,7 @@ export {
   textOf,
 } from "./secrets.ts";
 export type * from "./types.ts";
-export { observeUser } from "./user.ts";
+export { longPasswordProblem, observeUser } from "./user.ts";
 export { podRefusal } from "./workloads/events.ts";
 export { readJobLog, readJobProgress } from "./workloads/job-progress.ts";
 export { readSecretVersions } from "./workloads/secret-versions.ts";

@@ -190,6 +190,8 @@ export interface ObservedJob {
   readonly unschedulable?: true;
   /** How often its newest pod's container was started again. */
   readonly restarts?: number;
+  /** The flag at which that container has ended, because its image does not have it. */
+  readonly unknownFlag?: string;
   /** Digest of what it fills the volume with; absent: an empty keyspace. */
   readonly source?: string;
   /** Of a standby's or a handover's Job: its Secrets, as they were when it was created. */

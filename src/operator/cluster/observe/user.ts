@@ -5,6 +5,7 @@
  *
  * Terms: src/operator/DESIGN.md#terms
  */
+import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { AccessDenied, type MemberUser, type SeedAccess } from "../../etcd/index.ts";
 import { KubeError, orUndefined } from "../../runtime/index.ts";
 import {
@@ -12,6 +13,8 @@ import {
   type EtcdCluster,
   type EtcdUser,
   explainStop,
+  hasOwnData,
+  lifeOf,
   nameInCluster,
   resources,
   type Secret,
@@ -53,8 +56,20 @@ export async function observeUser(
       .toString()
       .replace(/\r?\n$/, "");
   const user = { name: text("username"), password: text("password") };
-  if (user.name !== "" && user.password !== "") return { user };
-  return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
+  if (user.name === "" || user.password === "")
+    return { userProblem: `Secret ${name} of spec.auth needs the keys username and password` };
+  // A new cluster's Job has to set the password. Existing data may have a longer one from etcd.
+  const isToBeSet = cluster.spec.auth?.enabled === true && !hasOwnData(lifeOf(cluster));
+  const userProblem = isToBeSet ? longPasswordProblem(name, user) : undefined;
+  return userProblem === undefined ? { user } : { userProblem };
+}
+
+export function longPasswordProblem(secret: string, { password }: MemberUser): string | undefined {
+  if (Buffer.byteLength(password) <= passwordBytesMax) return undefined;
+  return explainStop(
+    `the password in Secret ${secret} is too long`,
+    `shorten it to ${passwordBytesMax} bytes`,
+  );
 }
 
 /**

@@ -5,7 +5,7 @@
  * `observed.denied` has the members' error text in that case.
  */
 
-import { explainStop } from "../../types/index.ts";
+import { type Advice, advise, explain, explainStop, repairRemedy } from "../../types/index.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts/facts.ts";
 import { seedDenial } from "./seed/seed-access.ts";
 import type { Plan, Stop } from "./types.ts";
@@ -42,7 +42,18 @@ export function accessProblem(facts: Facts): Stop | undefined {
     `a quorum answers, but it refuses the operator (${denied})${userProblem ? `. Also, ${userProblem}` : ""}`,
     advice,
   );
-  return { reason: "AccessDenied", message };
+  return { reason: "AccessDenied", message: explain(message, startAgain(facts)).message };
+}
+
+/** The operator's login may have changed since the Job put it into an empty seed. */
+function startAgain({ life, members, status, cluster }: Facts): Advice | undefined {
+  if (life.kind !== "Seeding" || (status.transition ?? status.import) !== undefined)
+    return undefined;
+  const claim = members.find((it) => it.name === life.seed)?.volume?.name;
+  if (claim === undefined) return undefined;
+  const command = `run kubectl -n ${cluster.metadata.namespace} delete pvc/${claim} statefulset/${life.seed}`;
+  const dropSeed = repairRemedy("DeleteSeed", command, "any writes that the seed has taken");
+  return advise`To start again with the present login, ${dropSeed}`;
 }
 
 /** The reason of condition Progressing until authentication follows the spec. */

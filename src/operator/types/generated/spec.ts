@@ -852,8 +852,9 @@ export interface ClientSecretTemplate {
 /** Authentication of clients. EtcdUser and EtcdRole objects define the users and roles. */
 export interface AuthSpec {
   /**
-   * True enables authentication once every certificate name of the last 24 hours has a user. False
-   * disables it. If omitted, the operator leaves authentication as it is.
+   * With true, a new cluster has authentication from its start. A running cluster gets it once
+   * every certificate name of the last 24 hours has a user. False disables it. If omitted, the
+   * operator leaves authentication as it is.
    */
   readonly enabled?: boolean;
   /**
@@ -862,8 +863,8 @@ export interface AuthSpec {
    */
   readonly ignoredClients?: readonly string[];
   /**
-   * Enables authentication without checking who connects. A cluster without client TLS needs this,
-   * because its members cannot tell clients apart.
+   * Enables authentication in a running cluster without checking who connects. One without client
+   * TLS needs this, because its members cannot tell clients apart.
    */
   readonly skipClientCheck?: boolean;
   /**

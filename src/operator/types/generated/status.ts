@@ -300,6 +300,18 @@ export interface AuthStatus {
    * here before it creates it, in place of a finalizer.
    */
   readonly roles?: readonly string[];
+  /**
+   * The users and roles that the operator has deleted. It deletes them again if a restore brings
+   * them back.
+   */
+  readonly deleted?: {
+    /** The token of the cluster that was last found to lack them. */
+    readonly token: string;
+    /** The last 1024, oldest first. */
+    readonly users?: readonly string[];
+    /** The last 1024, oldest first. */
+    readonly roles?: readonly string[];
+  };
 }
 
 /** How the members serve this port. */

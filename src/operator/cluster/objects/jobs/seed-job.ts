@@ -20,7 +20,7 @@ import {
   type V1PodSpec,
   type V1ResourceRequirements,
 } from "../../../types/index.ts";
-import { accessEnv, userEnv } from "../access.ts";
+import { accessEnv, loginEnv, userEnv } from "../access.ts";
 import { digestOf } from "../digest.ts";
 import {
   fullQuotaMemoryMiB,
@@ -62,10 +62,13 @@ import {
 
 /** Where a seed's data comes from. */
 export type SeedSource =
-  /** An empty keyspace. */
-  | { readonly kind: "init" }
-  /** A backup, a state of an archive, or the archive that a standby follows. */
-  | { readonly kind: "restore"; readonly restore: LatchedRestore }
+  /** An empty keyspace. With `auth`, it begins with authentication on. */
+  | { readonly kind: "init"; readonly auth?: OperatorLogins }
+  /**
+   * A backup, a state of an archive, or the archive that a standby follows. `needsAuth` changes the
+   * digest, so a volume that a Job may have filled without authentication is replaced.
+   */
+  | { readonly kind: "restore"; readonly restore: LatchedRestore; readonly needsAuth?: true }
   /** A snapshot of a running etcd. `secret` has that cluster's certificates. */
   | {
       readonly kind: "pull";
@@ -76,6 +79,12 @@ export type SeedSource =
     }
   /** The survivor's data on the volume, converted to a cluster of one. */
   | { readonly kind: "recovery"; readonly survivor: string };
+
+/** The operator's logins: the common names of its certificates, and the Secret with its password. */
+interface OperatorLogins {
+  readonly rootUsers: readonly string[];
+  readonly secret: string | undefined;
+}
 
 interface SeedJobParams {
   readonly member: string;
@@ -101,7 +110,7 @@ export const revisionBump = (restore: Pick<RestoreSettings, "revisionBump">): nu
   restore.revisionBump ?? revisionBumpDefault;
 
 /**
- * Identifies a volume's data source. Undefined for an empty keyspace.
+ * Identifies a volume's data source. Undefined for an empty keyspace without authentication.
  *
  * Two digests decide what a changed spec costs before the seed has started. If this one changes,
  * the operator replaces the volume, because a Job may have filled it from the old source. If only
@@ -110,7 +119,7 @@ export const revisionBump = (restore: Pick<RestoreSettings, "revisionBump">): nu
  * bucket replaces the volume too.
  */
 export function sourceDigest(source: SeedSource): string | undefined {
-  if (source.kind === "init") return undefined;
+  if (source.kind === "init" && source.auth === undefined) return undefined;
   const location = standbyOf(source)?.source.location;
   if (location === undefined) return digestOf(source);
   // A standby keeps its volume when its credentials, keys, history or Job settings change.
@@ -205,7 +214,7 @@ export function buildSeedJob(
       ownerReferences: [controllerRef(cluster)],
     },
     spec: {
-      backoffLimit: source.kind === "restore" ? restoreTriesMax : 6,
+      backoffLimit: triesMax(source),
       template: {
         metadata: jobPodMetadata(
           labels,
@@ -219,6 +228,13 @@ export function buildSeedJob(
     },
   };
 }
+
+/**
+ * A Job that gives up loses its pod. With authentication, only that pod's last message shows that
+ * the image is too old.
+ */
+const triesMax = (source: SeedSource): number =>
+  source.kind === "restore" || (source.kind === "init" && source.auth) ? restoreTriesMax : 6;
 
 /**
  * Keeps autoscalers from evicting a Job that would have to start over while clients wait. A standby
@@ -253,6 +269,11 @@ export const restoreResourcesAdvice =
 
 function withSource(spec: V1PodSpec, source: SeedSource, env: readonly V1EnvVar[]): V1PodSpec {
   if (source.kind === "restore") return restorePodSpec(spec, source.restore, env);
+  if (source.kind === "init") {
+    const login = loginEnv(source.auth?.secret, "INIT");
+    const containers = spec.containers.map((it) => ({ ...it, env: [...(it.env ?? []), ...login] }));
+    return { ...spec, containers };
+  }
   if (source.kind !== "pull") return spec;
   const files = foreignTlsMounts(source.secret, source.hasCertificate);
   return {
@@ -333,7 +354,7 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedJobParams
   ];
   switch (source.kind) {
     case "init":
-      return ["util", "init", ...identity];
+      return ["util", "init", ...identity, ...(source.auth ? authArgs(source.auth) : [])];
     case "restore":
       return ["backup", ...restoreArgs(cluster, source.restore), ...identity];
     case "pull": {
@@ -352,6 +373,15 @@ function seedArgs(cluster: EtcdCluster, { member, token, source }: SeedJobParams
       return assertNever(source);
   }
 }
+
+/**
+ * These are flags, so that an image without them fails. It would ignore a variable, and form an open
+ * cluster. Kubernetes would expand `$(NAME)` in a user's name, and reads `$$` as `$`.
+ */
+const authArgs = ({ rootUsers }: OperatorLogins): string[] => [
+  "--enable-auth",
+  ...rootUsers.map((name) => `--root-user=${name.replaceAll("$", () => "$$")}`),
+];
 
 const bumpArgs = (bump: number): string[] => [
   `--revision-bump=${bump}`,

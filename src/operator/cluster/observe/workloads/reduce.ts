@@ -171,6 +171,7 @@ export function reduceJob(
   const stuck = pod && (stuckReason(pod, nowMs) ?? sidecarBlockingJob(pod, nowMs));
   const report = newestFirst.map(reportOf).find((it) => it !== undefined);
   const restarts = pod && ownContainer(pod)?.restartCount;
+  const unknownFlag = pod && unknownFlagOf(pod);
   const source = job.metadata.annotations?.[annotationSource];
   const secretVersions = recordedSecretVersions(job.metadata.annotations);
   return {
@@ -186,10 +187,17 @@ export function reduceJob(
     deleting: isDeleting(job),
     ...(hasCondition(job, "Complete") ? {} : stuckFacts(stuck)),
     ...(restarts ? { restarts } : {}),
+    ...(unknownFlag ? { unknownFlag } : {}),
     ...(source ? { source } : {}),
     ...(secretVersions ? { secretVersions } : {}),
     ...(report ? { report } : {}),
   };
+}
+
+function unknownFlagOf(pod: Pod): string | undefined {
+  const { state, lastState } = ownContainer(pod) ?? {};
+  const end = state?.terminated ?? lastState?.terminated;
+  return /unknown flag: (--[\w-]+)/.exec(end?.message ?? "")?.[1];
 }
 
 /** Detects a sidecar that keeps a Job from finishing after the Job's own container has exited. */

@@ -152,10 +152,14 @@ export const msInPhase = (facts: Facts, transition: Transition): number =>
   Date.parse(transition.phases.at(-1)?.startTime ?? facts.context.now);
 
 /** The data source of the new seed's volume. */
-export const seedSourceOf = (transition: Transition): SeedSource =>
-  transition.kind === "Recovery" || transition.restore === undefined
-    ? { kind: "recovery", survivor: transition.survivor ?? "" }
-    : { kind: "restore", restore: transition.restore };
+export function seedSourceOf({ cluster, status }: Facts, transition: Transition): SeedSource {
+  const { kind, restore, token, survivor = "" } = transition;
+  if (kind === "Recovery" || restore === undefined) return { kind: "recovery", survivor };
+  // A standby sets up authentication only at its promotion, so its volume can stay.
+  const isNewCluster = token === status.clusterToken && restore.standby === undefined;
+  const needsAuth = isNewCluster && cluster.spec.auth?.enabled === true;
+  return { kind: "restore", restore, ...(needsAuth && { needsAuth }) };
+}
 
 /**
  * What validation will require of the seed, from the report of the Job that filled it: the cluster

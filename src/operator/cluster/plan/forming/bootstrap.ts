@@ -82,6 +82,7 @@ import { bootstrapTransition } from "../seed/source.ts";
 import { firstPorts } from "../tls/status.ts";
 import type { LatchSet, Plan, PlanReason, Step } from "../types.ts";
 import { rollPod } from "../update/template.ts";
+import { awaitFirstAuth, emptySource, refuseOldImage } from "./first-auth.ts";
 
 /** Latches token, seed, version and image before any object is created. */
 export function latchIdentity(facts: Facts): Plan | undefined {
@@ -326,8 +327,8 @@ function seedOrigin(facts: Facts): Pick<NewIncarnation, "source" | "reason"> {
   const pull = pullSource(facts);
   if (pull !== undefined) return { source: pull, reason: "Importing" };
   const transition = bootstrapTransition(facts);
-  if (transition === undefined) return { source: { kind: "init" }, reason: "Bootstrapping" };
-  return { source: seedSourceOf(transition), reason: reasonOf(transition) };
+  if (transition === undefined) return { source: emptySource(facts), reason: "Bootstrapping" };
+  return { source: seedSourceOf(facts, transition), reason: reasonOf(transition) };
 }
 
 /**
@@ -337,6 +338,9 @@ export function bringUpSeed(facts: Facts, incarnation: NewIncarnation): Plan | u
   const name = incarnation.seed;
   const member = incarnation.members.find((it) => it.name === name);
   const volume = member?.volume;
+  const isFilled = (volume?.initialCluster ?? member?.statefulSet) !== undefined;
+  const unprotected = isFilled ? undefined : awaitFirstAuth(facts, incarnation.source);
+  if (unprotected !== undefined) return unprotected;
   if (member === undefined || volume === undefined) {
     if (member?.statefulSet !== undefined) return lostSeedVolume(facts, name);
     if (member?.job !== undefined) return dropJob(incarnation, member.job);
@@ -449,7 +453,7 @@ function fillVolume(
     );
   }
   // The default quota of a new cluster follows spec.storage.size only while there is no volume.
-  const { liveBytes = 0 } = restoredSizes(bootstrapTransition(facts), member);
+  const { liveBytes = 0 } = restoredSizes(facts, bootstrapTransition(facts), member);
   const isWorthKeeping = job?.state === "complete" && liveBytes < quotaBytes(facts.cluster);
   if (source.kind !== "recovery" && !isWorthKeeping && hasOtherStorage(facts, volume)) {
     return seedStep(
@@ -496,6 +500,7 @@ function runSeedJob(
     renewStandbySecrets(facts, state.job) ??
     updateStandbyPod(facts) ??
     standbyWait(facts, state.job.name) ??
+    refuseOldImage(facts, state.job) ??
     awaitJob(facts, incarnation, state.job)
   );
 }

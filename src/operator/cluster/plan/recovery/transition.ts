@@ -136,7 +136,7 @@ function prepareIncarnation(facts: Facts, transition: Transition, next: Observed
     ...next,
     token,
     seed: name,
-    source: seedSourceOf(transition),
+    source: seedSourceOf(facts, transition),
     reason: reasonOf(transition),
   };
   const plan =
@@ -208,7 +208,7 @@ function reassignSurvivorVolume(facts: Facts, transition: Transition): Plan {
   if (statefulSet !== undefined || pod !== undefined) {
     return waitPlan(reasonOf(transition), `waiting for pod ${podName(survivor.name)} to end`, 500);
   }
-  const source = sourceDigest(seedSourceOf(transition)) ?? "";
+  const source = sourceDigest(seedSourceOf(facts, transition)) ?? "";
   const change = {
     kind: "assign",
     member: transition.seed,

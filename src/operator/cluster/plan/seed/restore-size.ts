@@ -18,13 +18,14 @@ import { seedSourceOf } from "../facts/phases.ts";
  * measured since. Empty for a standby, which standby-capacity.ts checks.
  */
 export function restoredSizes(
+  facts: Facts,
   transition: Transition | undefined,
   seed?: ObservedMember,
 ): BackupSizes {
   if (transition?.restore === undefined || transition.restore.standby !== undefined) return {};
   // A Job for an earlier source may still be there.
   const report =
-    seed?.job?.source === sourceDigest(seedSourceOf(transition))
+    seed?.job?.source === sourceDigest(seedSourceOf(facts, transition))
       ? filledSeed(seed?.job)
       : undefined;
   const { manifest, reached, liveBytes } = report ?? {};
@@ -46,15 +47,15 @@ export function refusedSize(
 ): string | undefined {
   if (transition.phase !== "Restoring" || seed?.volume?.initialCluster !== undefined)
     return undefined;
-  return sizeRefusal(facts.cluster, restoredSizes(transition, seed))?.message;
+  return sizeRefusal(facts.cluster, restoredSizes(facts, transition, seed))?.message;
 }
 
 /**
  * The volume size to advise after a Job has run out of space: at least twice the present one.
  * Replaying an archived log may need more than the snapshot's size suggests.
  */
-export function largerSize({ cluster, status }: Facts): string {
-  const doubledGiB = Math.ceil((2 * quantityBytes(storageSize(cluster))) / 2 ** 30);
-  const known = volumeSizeFor(restoredSizes(status.transition));
+export function largerSize(facts: Facts): string {
+  const doubledGiB = Math.ceil((2 * quantityBytes(storageSize(facts.cluster))) / 2 ** 30);
+  const known = volumeSizeFor(restoredSizes(facts, facts.status.transition));
   return quantityBytes(known) > doubledGiB * 2 ** 30 ? known : `${doubledGiB}Gi`;
 }

@@ -21,17 +21,18 @@ const namesMax = 20;
 /** Waits if authentication has to be enabled, but the operator could not log in afterwards. */
 export function awaitLogin(facts: Facts, reason: PlanReason): Plan | undefined {
   const problem = loginProblem(facts);
-  const message = "waiting for a login that the operator can use on the restored data";
+  const message = "waiting for a login that the operator can use once authentication is on";
   return problem && { ...waitPlan(reason, message, 5_000), problem };
 }
 
-function loginProblem({ observed }: Facts): Problem | undefined {
+function loginProblem({ observed, status }: Facts): Problem | undefined {
   const { userProblem, hasPassword } = observed;
   if (userProblem !== undefined) return { reason: "UserSecretInvalid", message: userProblem };
   const { enable, rootUsers } = wantedAccess(observed);
   if (!enable || hasPassword || rootUsers.length > 0) return undefined;
+  const what = status.transition ? "the restored data" : "the new cluster";
   const message = explainStop(
-    "the restored data gets authentication, and the operator has no client certificate with a common name",
+    `${what} gets authentication, and the operator has no client certificate with a common name`,
     "create a Secret with the keys username and password, and name it in spec.auth.secretRef",
   );
   return { reason: "AuthBlocked", message };
@@ -39,15 +40,21 @@ function loginProblem({ observed }: Facts): Problem | undefined {
 
 /**
  * Sets up the operator's users and authentication on the running seed, if its Job has not done so.
- * Undefined if nothing is known to be missing.
+ * It also deletes again the users that the operator has deleted from the cluster that the seed
+ * replaces. After the switch, they could open a watch that outlives their deletion. Undefined if
+ * nothing is known to be missing.
  */
 export function prepareSeed(facts: Facts, transition: Transition | undefined): Plan | undefined {
-  if (transition?.phase !== "Validating" || facts.observed.seedAccess?.isPrepared !== false)
-    return undefined;
+  const { seedAccess } = facts.observed;
+  if (transition?.phase !== "Validating" || seedAccess === undefined) return undefined;
+  const { auth, clusterToken } = facts.status;
+  const deleted = new Set(transition.token === clusterToken ? [] : auth?.deleted?.users);
+  const deletedUsers = seedAccess.others.filter((name) => deleted.has(name));
+  if (seedAccess.isPrepared && deletedUsers.length === 0) return undefined;
   const step = {
     kind: "prepareAccess",
     member: transition.seed,
-    access: wantedAccess(facts.observed),
+    access: { ...wantedAccess(facts.observed), deletedUsers },
   } as const;
   const message = `preparing authentication on ${transition.seed} before clients reach it`;
   return awaitLogin(facts, reasonOf(transition)) ?? stepPlan(step, reasonOf(transition), message);
@@ -84,7 +91,7 @@ export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | un
 
 /**
  * Names the users of the restored data that have no EtcdUser. The restore may have brought back one
- * that was deleted.
+ * that was deleted with etcdctl.
  */
 export function returnedUsers(facts: Facts, transition: Transition): string | undefined {
   const names = facts.observed.seedAccess?.others ?? [];
