@@ -14,9 +14,13 @@ export interface ClaimRequest extends Omit<EpochClaim, "side" | "seenOutcomes"> 
   readonly bump: number;
   /**
    * Whether the claim may follow the newest epoch. It is not called if the storage has none.
-   * `hadEarlierEpoch` means that this claimant has had an epoch, which another has followed.
    */
-  readonly mayFollow: (newest: PairEpoch, hadEarlierEpoch: boolean) => boolean;
+  readonly mayFollow: (newest: PairEpoch, past: PastEpochs) => boolean;
+}
+
+export interface PastEpochs extends Pick<PairEpochs, "all"> {
+  /** This claimant has had an epoch, which another has followed. */
+  readonly hadEarlierEpoch: boolean;
 }
 
 export type ClaimResult =
@@ -64,13 +68,13 @@ export async function claimEpoch(
     const own = epochs.all.findLast(({ claim }) => isOwn(claim));
     const claimed = own && { number: own.number, revision: own.claim?.revision, time };
     if (claimed && own === newest) return { hasEpoch: true, claimed };
+    const past = { all: epochs.all, hadEarlierEpoch: own !== undefined };
     // Only a claimant that may follow either side goes on without the cold record.
     const unknown = { number: epochs.lastNumber, side: undefined, hasOutcome: false };
-    if (epochs.coldProblem !== undefined && !mayFollow(unknown, own !== undefined))
+    if (epochs.coldProblem !== undefined && !mayFollow(unknown, past))
       throw new BackupError("ArtifactArchived", epochs.coldProblem);
     const isVoid = fields.handover !== undefined && epochs.voided.some(isOwn);
-    if (isVoid || (newest && !mayFollow(newest, own !== undefined)))
-      return { hasEpoch: false, claimed, epochs };
+    if (isVoid || (newest && !mayFollow(newest, past))) return { hasEpoch: false, claimed, epochs };
     if (writes === writesMax) {
       const message = `${pair.destination.uri} does not list the claim of ${pair.side} as its newest epoch, after ${writesMax} writes.`;
       throw new BackupError("DestinationFailed", message, { transient: true });

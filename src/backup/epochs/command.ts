@@ -9,7 +9,7 @@ import type { Job } from "../job.ts";
 import type { EpochClaimOptions } from "../options.ts";
 import { resultOrStorageError } from "../storage/patience.ts";
 import type { JobReport } from "../types.ts";
-import { claimEpoch, takenText } from "./claim.ts";
+import { claimEpoch, type PastEpochs, takenText } from "./claim.ts";
 import { describeNewest } from "./read.ts";
 
 type ClaimJob = Pick<Job, "destination" | "nowMs" | "steps" | "signal">;
@@ -34,15 +34,18 @@ function chosenMs({ sourceHistory, handover, claim, claimedMs = 0 }: PairEpoch):
 function mayFollow(
   options: EpochClaimOptions,
   newest: PairEpoch,
-  hadEarlierEpoch: boolean,
+  { all, hadEarlierEpoch }: PastEpochs,
 ): boolean {
   if (options.forcedAt !== undefined) {
     // The user started these members while the storage was down, so they claim their epoch late.
     // They may overtake another epoch only if they have had none before, and if no user has chosen
     // the other side since. This compares two machines' clocks. A wrong clock can change which side
     // gets the newest epoch, but never gives it to both.
+    const forcedMs = Date.parse(options.forcedAt);
+    // The chosen side may have claimed again without a user, so its earlier epochs count too.
     const isGivenUp =
-      newest.side === options.otherSide && chosenMs(newest) > Date.parse(options.forcedAt);
+      newest.side !== options.side &&
+      all.some((epoch) => epoch.side === options.otherSide && chosenMs(epoch) > forcedMs);
     return !hadEarlierEpoch && !isGivenUp;
   }
   // --after is the last epoch, of either side, that these members may follow: the one that their

@@ -4,10 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { claimHandover } from "../../../src/backup/archive/index.ts";
 import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
+import { runClaim } from "../../../src/backup/epochs/command.ts";
 import { placeOf, readEpochs } from "../../../src/backup/epochs/read.ts";
 import { StandbyClaims } from "../../../src/backup/epochs/standby.ts";
 import { EpochWatch } from "../../../src/backup/epochs/watch.ts";
 import type { PairEpoch } from "../../../src/backup/graph/index.ts";
+import type { EpochClaimOptions } from "../../../src/backup/options.ts";
+import { jobOn } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";
 
 function sides() {
@@ -37,6 +40,33 @@ test("of claims that are made at once, one wins, and wins again when all are rep
     );
   }
   assert.deepEqual(both[0].destination.keys, ["_pairs/dr/a/shop/a/turn-0000000001.json"]);
+});
+
+test("a forced side that claims late loses to a later choice, however often the chosen side has claimed since", async () => {
+  for (const [forcedAt, outcome] of [
+    ["2026-01-01T01:00:00Z", "Failed"],
+    ["2026-01-01T03:00:00Z", "Succeeded"],
+  ] as const) {
+    const [shop, dr] = sides();
+    const claim = async (
+      pair: typeof shop | typeof dr,
+      id: string,
+      more: Partial<EpochClaimOptions>,
+    ) => {
+      const options = {
+        kind: "claim",
+        ...pair,
+        id,
+        token: "t",
+        bump: 0,
+        isAdopted: false,
+      } as const;
+      return (await runClaim({ ...options, ...more }, jobOn(pair.destination))).outcome;
+    };
+    assert.equal(await claim(dr, "restore", { chosenAt: "2026-01-01T02:00:00Z" }), "Succeeded");
+    assert.equal(await claim(dr, "adoption", { isAdopted: true }), "Succeeded");
+    assert.equal(await claim(shop, "forced", { forcedAt }), outcome);
+  }
 });
 
 test("an epoch begins at a revision beyond those of all earlier epochs", async () => {
