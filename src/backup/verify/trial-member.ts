@@ -1,8 +1,11 @@
-/** Runs a temporary member on loopback, as a child process that exits with this one. */
+/**
+ * Runs a temporary member, as a child process that exits with this one. It has no TLS, so it listens
+ * only on Unix sockets in a private folder.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { request } from "node:http";
-import { createServer } from "node:net";
+import { type RequestOptions, request } from "node:http";
+import { join } from "node:path";
 import { BackupError } from "../errors.ts";
 import { backOff, throwIfInterrupted } from "../interruption.ts";
 
@@ -10,10 +13,9 @@ interface TrialMemberOptions {
   /** Program and first arguments of `quoin server`. */
   readonly command: readonly [string, ...string[]];
   readonly name: string;
+  /** Absolute, and closed to other users. It gets the member's sockets and its log. */
+  readonly dir: string;
   readonly dataDir: string;
-  readonly logFile: string;
-  readonly peerUrl: string;
-  readonly clientUrl: string;
   readonly token: string;
   readonly snapshotBytes?: number;
   readonly signal: AbortSignal;
@@ -28,22 +30,12 @@ const askTimeoutMs = 5000;
 const dieWithParent =
   "--import=data:text/javascript,process.on('disconnect',()=>process.exit(1));process.channel.unref()";
 
-/** Ports that were free a moment ago, as URLs on loopback. */
-export async function loopbackUrls(count: number): Promise<string[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise<void>((resolve, reject) => {
-        server.once("error", reject);
-        server.listen(0, "127.0.0.1", resolve);
-      });
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as { readonly port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
-  return ports.map((port) => `http://127.0.0.1:${port}`);
-}
+const logFile = "server.log";
+/** Relative to the member's working directory, because a socket's path has at most 108 bytes. */
+const clientSocket = "client.sock";
+const peerSocket = "peer.sock";
+const clientUrl = `unix://${clientSocket}`;
+export const peerUrl = `unix://${peerSocket}`;
 
 /** The result of HashKV at the requested revision. */
 interface TrialHash {
@@ -59,15 +51,17 @@ interface TrialHash {
  */
 export class TrialMember implements AsyncDisposable {
   readonly #options: TrialMemberOptions;
+  readonly #dirFd: number;
   readonly #child: ChildProcess;
   readonly #gone: Promise<void>;
   #end: string | undefined;
 
   constructor(options: TrialMemberOptions) {
     this.#options = options;
-    const { name, clientUrl, peerUrl } = options;
+    const { name, dir } = options;
     const [program, ...first] = options.command;
-    const log = openSync(options.logFile, "a", 0o600);
+    this.#dirFd = openSync(dir, "r");
+    const log = openSync(join(dir, logFile), "a", 0o600);
     const flags = [
       `--name=${name}`,
       `--data-dir=${options.dataDir}`,
@@ -85,6 +79,7 @@ export class TrialMember implements AsyncDisposable {
     // the library path.
     const { LD_LIBRARY_PATH } = process.env;
     this.#child = spawn(program, [dieWithParent, ...first, ...flags], {
+      cwd: dir,
       env: { UV_THREADPOOL_SIZE: "8", LD_LIBRARY_PATH },
       stdio: ["ignore", log, log, "ipc"],
     });
@@ -108,12 +103,12 @@ export class TrialMember implements AsyncDisposable {
   /** Resolves when it answers a linearizable read. Rejects with BackupError DrillFailed. */
   async ready(nowMs: () => number): Promise<void> {
     const deadlineMs = nowMs() + this.#workMs;
-    const { signal, clientUrl } = this.#options;
+    const { signal } = this.#options;
     for (;;) {
       throwIfInterrupted(signal);
       if (this.#end !== undefined) throw this.#failed(`ended (${this.#end})`);
       try {
-        await ask(`${clientUrl}/readyz/linearizable_read`, "", askTimeoutMs, signal);
+        await ask(this.#at(clientSocket, "/readyz/linearizable_read"), "", askTimeoutMs, signal);
         return;
       } catch (error) {
         throwIfInterrupted(signal);
@@ -123,13 +118,19 @@ export class TrialMember implements AsyncDisposable {
     }
   }
 
-  /** Gets HashKV from the peer port. Rejects with the request's error or the signal's reason. */
+  /** Gets HashKV from the peer socket. Rejects with the request's error or the signal's reason. */
   async hashKv(revision: number): Promise<TrialHash> {
-    const { peerUrl, signal } = this.#options;
+    const target = this.#at(peerSocket, "/members/hashkv");
     const question = JSON.stringify({ revision });
-    const answer = await ask(`${peerUrl}/members/hashkv`, question, this.#workMs, signal);
+    const answer = await ask(target, question, this.#workMs, this.#options.signal);
     const { header, hash = 0, compact_revision: compactRevision = 0 } = JSON.parse(answer);
     return { revision: header?.revision ?? 0, compactRevision, hash };
+  }
+
+  /** Linux reaches the folder through its descriptor, which gives a short path however deep it is. */
+  #at(socket: string, path: string): RequestOptions {
+    const dir = process.platform === "linux" ? `/proc/self/fd/${this.#dirFd}` : this.#options.dir;
+    return { socketPath: join(dir, socket), path };
   }
 
   get #workMs(): number {
@@ -140,7 +141,7 @@ export class TrialMember implements AsyncDisposable {
     return new BackupError(
       "DrillFailed",
       `The member that was restored from the stored object ${what}; its last log line: ` +
-        `${lastLine(this.#options.logFile)}. The object is kept, not verified; do not rely on it.`,
+        `${lastLine(join(this.#options.dir, logFile))}. The object is kept, not verified; do not rely on it.`,
     );
   }
 
@@ -148,15 +149,21 @@ export class TrialMember implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#gone;
+    closeSync(this.#dirFd);
   }
 }
 
 /** Sends a GET and returns the body. Rejects unless the status is 200. */
-function ask(url: string, body: string, timeoutMs: number, signal: AbortSignal): Promise<string> {
+function ask(
+  target: RequestOptions,
+  body: string,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<string> {
   return new Promise((resolve, reject) => {
     const ends = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
     const headers = { "content-length": Buffer.byteLength(body) };
-    request(url, { signal: ends, headers, agent: false }, (response) => {
+    request({ ...target, signal: ends, headers, agent: false }, (response) => {
       let answer = "";
       response.setEncoding("utf8").on("data", (text: string) => {
         answer += text;

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { messageOf } from "../../lib/caught.ts";
 import { restoreSnapshot } from "../../storage/snapshot/index.ts";
 import { BackupError, codeOf, isOf, WrongContent } from "../errors.ts";
@@ -13,7 +13,7 @@ import { type Job, uriOf } from "../job.ts";
 import { asBackupError, assertSpace, fetchBackup, restoreBytes } from "../restore/fetch.ts";
 import type { Machine } from "../restore/machine.ts";
 import type { Manifest } from "../types.ts";
-import { loopbackUrls, TrialMember } from "./trial-member.ts";
+import { peerUrl, TrialMember } from "./trial-member.ts";
 
 const name = "drill";
 const folderStart = "quoin-drill-";
@@ -36,7 +36,7 @@ export async function trialRestore(
   });
 }
 
-/** Runs `work` in a new folder, and removes that afterwards. */
+/** Runs `work` in a new folder that only this user may enter, and removes that afterwards. */
 export async function inScratch<T>(
   scratchDir: string,
   machine: Machine,
@@ -44,7 +44,7 @@ export async function inScratch<T>(
 ): Promise<T> {
   await machine.disk.mkdir(scratchDir);
   await removeLeftovers(scratchDir);
-  const dir = join(scratchDir, `${folderStart}${process.pid}-${randomBytes(4).toString("hex")}`);
+  const dir = resolve(scratchDir, `${folderStart}${process.pid}-${randomBytes(4).toString("hex")}`);
   await mkdir(dir, { mode: 0o700 });
   try {
     return await work(dir);
@@ -85,7 +85,6 @@ async function trialRestoreIn(
   machine: Machine,
 ): Promise<void> {
   const { steps, destination } = job;
-  const [peerUrl, clientUrl] = (await loopbackUrls(2)) as [string, string];
   const token = `drill-${randomBytes(16).toString("hex")}`;
   const dataDir = join(dir, "data");
   await steps.run("drill-restore", async () => {
@@ -120,10 +119,8 @@ async function trialRestoreIn(
     await using member = new TrialMember({
       command: machine.serverCommand,
       name,
+      dir,
       dataDir,
-      logFile: join(dir, "server.log"),
-      peerUrl,
-      clientUrl,
       token,
       snapshotBytes: manifest.snapshotBytes,
       signal: job.signal,
