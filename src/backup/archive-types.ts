@@ -150,6 +150,9 @@ export const pairVariables = {
   chosenAt: "BACKUP_CLAIM_CHOSEN_AT",
 } as const;
 
+/** "true" stands for `reopen --force`. An older image refuses that flag, and reopens without it. */
+export const forceReopenVariable = "BACKUP_FORCE_REOPEN";
+
 /**
  * A standby that was promoted although its source, the archived cluster, has not closed to clients.
  * Both may be serving.

@@ -250,7 +250,12 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
    * announced yet.
    */
   readonly namesCluster: boolean;
-  /** A closed cluster stays closed unless the storage shows that the handover is void. */
+  /**
+   * The user's consent: a closed cluster reopens although the storage does not show that the
+   * handover is void.
+   */
+  readonly force?: true;
+  /** For the operator: a takeover is a result and no failure, and the run waits for the storage. */
   readonly ifVoided?: true;
   /** The members are lost, so only the storage is changed. */
   readonly onlyVoid?: true;

@@ -196,6 +196,10 @@ test("hand-over and reopen: an ID is a safe part of a key, and a standby's name 
   const handOver = ["hand-over", ...reopen.slice(1), "--standby=dr/orders"];
   assert.partialDeepStrictEqual(parseOptions(handOver, {}), { id: "move-1", standby: "dr/orders" });
   assert.partialDeepStrictEqual(parseOptions(reopen, {}), { revisionBump: 1_000_000_000 });
+  const consent = { BACKUP_FORCE_REOPEN: "true" };
+  assert.partialDeepStrictEqual(parseOptions(reopen, consent), { force: true });
+  assert.ok(!("force" in parseOptions([...reopen, "--if-voided"], consent)));
+  refused([...reopen, "--force", "--if-voided"], /not both/);
   for (const id of ["../up", "a/b", "a b", "-a", "a".repeat(64)])
     refused([...reopen, `--id=${id}`], /set --id to at most 63/);
   refused(handOver.slice(0, -1), /set --standby/);

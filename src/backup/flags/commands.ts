@@ -192,14 +192,21 @@ export const backupCommands = {
     use: "reopen URL --id ID",
     short: "Void a handover, and let the closed cluster serve again",
     about:
-      "If the standby has taken over, stop it first. The reopened cluster lacks its writes. " +
+      "The cluster stays closed if the standby has taken over, or if the storage cannot tell. " +
       "The revision of a closed cluster always jumps, so clients must list again. The handover is found under any name in the storage.",
     examples: [
       ["Serve again", "quoin backup reopen ./backups --id move-1"],
-      ["The same, with a report for a script", "quoin backup reopen ./backups --id move-1 -o json"],
+      [
+        "Go back after a takeover, once the new cluster is stopped",
+        "quoin backup reopen ./backups --id move-1 --force",
+      ],
     ],
     flags: [
       flag("--id=ID", "the handover that has closed the cluster"),
+      flag(
+        "--force",
+        "reopen whatever the storage shows. Stop the standby first; its writes are lost",
+      ),
       pairFlag("--if-voided"),
       pairFlag("--only-void"),
       flag(

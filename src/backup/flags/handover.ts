@@ -4,7 +4,7 @@
  */
 
 import { quoted } from "../../lib/text/quoted.ts";
-import { handoverIdPattern, pairVariables } from "../archive-types.ts";
+import { forceReopenVariable, handoverIdPattern, pairVariables } from "../archive-types.ts";
 import { time } from "../catalog/shapes.ts";
 import type {
   EpochClaimOptions,
@@ -39,13 +39,20 @@ export const reopenOptions = (flags: FlagValues, env: Variables): ReopenOptions 
   kind: "reopen",
   ...handoverOf(flags, env),
   namesCluster: !flags.lacks("cluster"),
-  ...(flags.has("if-voided") && { ifVoided: true }),
+  ...consentOf(flags, env),
   ...(flags.has("only-void") && { onlyVoid: true }),
   ...optional("pair", reopeningPairOf(flags, env)),
   // 0 means the default. Without a bump, the cluster would continue at the same revision as a
   // standby that was promoted by force.
   revisionBump: flags.count("bump-revision") || defaultBump,
 });
+
+function consentOf(flags: FlagValues, env: Variables): Pick<ReopenOptions, "force" | "ifVoided"> {
+  if (!flags.has("if-voided"))
+    return flags.has("force") || env[forceReopenVariable] === "true" ? { force: true } : {};
+  if (flags.has("force")) throw invalid("give --force or --if-voided, not both");
+  return { ifVoided: true };
+}
 
 /**
  * The flags by which `newest` asks whether this side of a pair should serve. Undefined without

@@ -97,8 +97,9 @@ async function attempt(
     const message = `The cluster is open, and the handover ${id} is over.`;
     return report({ outcome: isPrepared ? "Voided" : known, revision }, message);
   }
-  if (options.ifVoided && known !== "Voided") {
+  if (!options.force && known !== "Voided") {
     const message = `The cluster stays closed. ${riskOf(state, outcome)}`;
+    if (!options.ifVoided) return refusal(message, outcome, job);
     if (known === "Taken") return report({ outcome: known, revision: state.revision }, message);
     throw new BackupError("DestinationFailed", message, { transient: true });
   }
@@ -109,6 +110,18 @@ async function attempt(
     `The cluster serves again, at revision ${revision} (${bump} added).`,
     `${riskOf(state, outcome)} If that cluster runs, stop it. This one lacks its writes.`,
   );
+}
+
+/** A report and no error, because `withRecord` would try again after an error of the storage. */
+function refusal(why: string, outcome: Voiding["outcome"], { steps }: Job): JobReport {
+  const ofNote = (says: HandoverNote["says"]): BackupError["code"] =>
+    says === "Taken" ? "HandedOver" : "InvalidSnapshot";
+  return {
+    outcome: "Failed",
+    reason: outcome instanceof BackupError ? outcome.code : ofNote(outcome.says),
+    message: `${why} To reopen it anyway, stop that cluster and add --force. This one lacks its writes.`,
+    seconds: steps.seconds(),
+  };
 }
 
 /** Writes the outcome Voided under the name that has the handover, unless an outcome is there. */
@@ -189,7 +202,7 @@ function riskOf(state: quoinpb.Handover, outcome: Voiding["outcome"]): string {
  * plus `--bump-revision`.
  *
  * A side of a pair also claims the next epoch with that revision. If the storage fails, it reopens
- * without the claim only by the user's consent, which is a run without `--if-voided`.
+ * without the claim only with `--force`.
  */
 async function claimBump(
   options: ReopenOptions,
@@ -218,7 +231,7 @@ async function claimBump(
   };
   const claimed = await resultOrStorageError(readAndClaim(), job.signal);
   if (!(claimed instanceof BackupError)) return claimed - revision;
-  if (options.pair === undefined || !options.ifVoided) return firstRevision() - revision;
+  if (options.pair === undefined || options.force) return firstRevision() - revision;
   throw new BackupError("DestinationFailed", `The cluster stays closed. ${claimed.message}`, {
     transient: true,
   });
@@ -226,13 +239,13 @@ async function claimBump(
 
 /** Resolves to the revision at which the cluster continues. Rejects with TurnTaken. */
 export async function claimReopening(
-  { pair, ifVoided, revisionBump: bump }: ReopenOptions,
+  { pair, force, revisionBump: bump }: ReopenOptions,
   revision: number,
   { destination, nowMs }: Pick<Job, "destination" | "nowMs">,
 ): Promise<number> {
   if (pair === undefined) return revision;
   const { side, otherSide, ...claimant } = pair;
-  const mayFollow = (newest: PairEpoch): boolean => !ifVoided || newest.side === side;
+  const mayFollow = (newest: PairEpoch): boolean => force || newest.side === side;
   const request = { ...claimant, revision, bump, mayFollow };
   const result = await claimEpoch({ destination, side, otherSide }, request, nowMs);
   if (!result.hasEpoch) throw new BackupError("TurnTaken", takenText(result.epochs));

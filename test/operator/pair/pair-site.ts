@@ -1,5 +1,6 @@
 /** One side of a pair. Its Jobs and its archiver move data through the bucket, as their flags and variables say. */
 
+import assert from "node:assert/strict";
 import { parseOptions } from "../../../rigs/backup-options.ts";
 import { claimHandover, readHandover } from "../../../src/backup/archive/index.ts";
 import { runClaim } from "../../../src/backup/epochs/command.ts";
@@ -7,6 +8,7 @@ import { EpochWatch } from "../../../src/backup/epochs/watch.ts";
 import {
   BackupError,
   features,
+  forceReopenVariable,
   type JobReport,
   type NewestEpoch,
 } from "../../../src/backup/index.ts";
@@ -303,7 +305,7 @@ export class PairSite extends Site {
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
     const options = parseOptions(
       [command, ...flags],
-      this.knowsEpochs ? variables : {},
+      this.knowsEpochs ? variables : { [forceReopenVariable]: variables[forceReopenVariable] },
     ) as JobOptions;
     this.#options.set(field ?? metadata.labels?.[labelMember] ?? "job", options);
     if (options.kind === "hand-over" || options.kind === "reopen")
@@ -515,6 +517,7 @@ export class PairSite extends Site {
     bucket: Bucket | undefined,
   ): Promise<JobReport | undefined> {
     const { id, ifVoided } = options;
+    assert.notEqual(ifVoided, options.force, "a reopening waits for a void handover, or is forced");
     const isClosed = this.record.phase === "Closed";
     if (isClosed && this.record.id !== id) return failure("HandoverUsed");
     const hasHandover = bucket && (!isClosed || bucket.answers[this.side].has(id));

@@ -83,7 +83,10 @@ test("the examples work", async () => {
   const standby = site.spawn("quoin backup standby backups --data-dir next --promote-file promote");
   assert.equal((await runAll("backup hand-over")).match(/Handed over/g)?.length, 2);
   assert.equal((await standby.ended).code, 0);
-  assert.match(await runAll("backup reopen"), /serves again.*is open/s);
+  const [reopen = "", forced = ""] = await examplesOf("backup reopen");
+  assert.equal((await site.spawn(reopen).ended).code, 3);
+  assert.match((await site.run(forced)).stdout, /serves again/);
+  assert.match((await site.run(reopen)).stdout, /is open/);
   assert.equal(await third.stop(), 0);
 
   const backups = await backupsOf(site);

@@ -81,7 +81,7 @@ test("a second standby names a reopened source, also after that has saved", asyn
   assert.equal(schedules.size, 1, "the successor's archiver expires the source's log");
   const standby = startStandby(site);
   await reaches(standby, await next.put({ side: "next" }));
-  await reportOf(site, "reopen", "--id=one");
+  await reportOf(site, "reopen", "--id=one --force");
   await site.put({ side: "source" });
   await archiver.archived();
   assert.match((await reportOf(site, "save")).warning ?? "", /would now refuse/);

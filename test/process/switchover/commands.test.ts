@@ -20,8 +20,8 @@ const billion = 1_000_000_000;
 const handOver = ({ flags }: ArchivedCluster, id: string, standby = "m1"): RunningJob =>
   startJob("hand-over", ...flags, "--cluster=ns/c", `--id=${id}`, `--standby=${standby}`);
 
-const reopen = ({ flags }: Pick<ArchivedCluster, "flags">, id: string): Promise<EndedJob> =>
-  runJob("reopen", ...flags, "--cluster=ns/c", `--id=${id}`);
+const reopen = ({ flags }: ArchivedCluster, id: string, ...more: string[]): Promise<EndedJob> =>
+  runJob("reopen", ...flags, "--cluster=ns/c", `--id=${id}`, ...more);
 
 function logs({ child }: RunningJob, pattern: RegExp): Promise<unknown> {
   let log = "";
@@ -315,7 +315,11 @@ test("reopening after a takeover bumps the revision, and the archive goes on acr
     assert.match((await find("ns/c", to))?.message ?? "", /has the target: --cluster=dr\/c/);
   assert.match((await find("dr/c", unmoved))?.message ?? "", /has the target: --cluster=ns\/c/);
 
-  const { report } = await reopen(cluster, "one");
+  const refused = await reopen(cluster, "one");
+  assert.deepEqual([refused.code, refused.report?.reason], [3, "HandedOver"]);
+  assert.match(refused.report?.message ?? "", /--force/);
+  await assertClosed(cluster.client);
+  const { report } = await reopen(cluster, "one", "--force");
   assert.equal(report?.handover?.outcome, "Taken");
   const { revision } = report.handover;
   assert.ok(revision >= seen + 2 * billion, report.message);
@@ -383,7 +387,7 @@ test("a standby that could not serve does not answer", async () => {
   assert.equal((await standby.job.ended).code, 0);
 });
 
-test("a source reopens through any storage, and writes only where its handover is", async () => {
+test("a source reopens through any storage if it is forced, and writes only where its handover is", async () => {
   await using cluster = await startCluster(1);
   await using archiver = new Archiver(cluster.flags);
   await archiver.complete();
@@ -414,7 +418,12 @@ test("a source reopens through any storage, and writes only where its handover i
     ["missing", "Unknown", 2],
     ["file", "Unknown", 2],
   ] as const) {
-    const report = await reopenIn(at(name), "one", "--bump-revision=0");
+    const force = outcome === "Unknown" ? ["--force"] : [];
+    if (outcome === "Unknown") {
+      assert.match((await reopenIn(at(name), "one"))?.message ?? "", /stays closed.*--force/, name);
+      await assertClosed(cluster.client);
+    }
+    const report = await reopenIn(at(name), "one", "--bump-revision=0", ...force);
     revision += billions * billion;
     assert.deepEqual(report?.handover, { id: "one", outcome, revision, bumped: true }, name);
     const { index } = (await archive.handover(endpoint, {})).handover!;

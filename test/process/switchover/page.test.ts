@@ -28,6 +28,9 @@ test("the page's commands hand a cluster over, and reopen it", async () => {
   await seed.ready();
   using moved = seed.client();
   assert.equal((await moved.kv.put("key", "changed")).header?.revision, revision + 1);
-  assert.match(await follow("Reopen"), /2000000000 added/);
+  const reopen = page.commands("Reopen").trim();
+  assert.match(await shell.run(`${reopen} || echo refused`), /stays closed.*--force.*refused/s);
+  await seed.stop();
+  assert.match(await shell.run(`${reopen} --force`), /2000000000 added/);
   assert.equal(await client.kv.getText("key"), "moved");
 });

@@ -153,9 +153,10 @@ export class Switchovers {
   async #reopen(round: Round): Promise<void> {
     const { world } = this.#stage.scene;
     const { cluster } = round.source;
+    const reopen = () => this.#repeat(round, "reopen", ["--force"]);
     if (this.#random.chance(80)) await world.until(() => cluster.isClosed, 60_000, 20);
     await world.sleep(this.#random.below(this.#random.pick([50, 1000, 20_000])));
-    const report = await Promise.race([this.#repeat(round, "reopen", []), world.sleep(patienceMs)]);
+    const report = await Promise.race([reopen(), world.sleep(patienceMs)]);
     if (report?.outcome !== "Succeeded")
       return world.fail("a handover ends", `reopen reports ${JSON.stringify(report)}`);
     world.count(`handover: reopened, ${report.handover?.outcome}`);
@@ -163,6 +164,6 @@ export class Switchovers {
     // The standbys and the command that hands over are still running.
     await world.sleep(40_000);
     if (cluster.isClosed && wasVoided) world.fail("a handover ends", "the source has closed again");
-    else if (cluster.isClosed) await this.#repeat(round, "reopen", []);
+    else if (cluster.isClosed) await reopen();
   }
 }

@@ -2,6 +2,7 @@
  * Builds the Job that closes a cluster or opens it again. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  */
+import { forceReopenVariable } from "../../../../backup/index.ts";
 import {
   type ClusterHandover,
   controllerRef,
@@ -87,9 +88,8 @@ export function buildHandoverJob(
     ...files.args,
     ...storage.args,
   ];
-  const claim =
-    handover.phase === "Reopening" ? pairEnv(cluster, reopeningClaimId(cluster, handover)) : [];
-  const { metadata, spec } = handoverPod(cluster, schedule, { args, claim, defaultImage });
+  const env = handover.phase === "Reopening" ? reopeningEnv(cluster, handover) : [];
+  const { metadata, spec } = handoverPod(cluster, schedule, { args, env, defaultImage });
   const template = { metadata, spec: { ...spec, restartPolicy: "OnFailure" } };
   return {
     apiVersion: "batch/v1",
@@ -109,22 +109,28 @@ export function buildHandoverJob(
   };
 }
 
+/** The claim of a pair's next epoch, and the user's consent if there is one. */
+const reopeningEnv = (cluster: EtcdCluster, handover: ClusterHandover): V1EnvVar[] => [
+  ...pairEnv(cluster, reopeningClaimId(cluster, handover)),
+  ...(handover.ifVoided ? [] : [{ name: forceReopenVariable, value: "true" }]),
+];
+
 interface HandoverRun {
   readonly args: readonly string[];
-  readonly claim: readonly V1EnvVar[];
+  readonly env: readonly V1EnvVar[];
   readonly defaultImage: string;
 }
 
 function handoverPod(
   cluster: EtcdCluster,
   schedule: EtcdBackupSchedule,
-  { args, claim, defaultImage }: HandoverRun,
+  { args, env, defaultImage }: HandoverRun,
 ): ReturnType<typeof backupPod> {
   const files = clientTlsMounts(cluster);
   const storage = storageAccess(schedule.spec.destination);
   const access = {
     ...storage,
-    env: [...storage.env, ...userEnv(cluster), ...claim],
+    env: [...storage.env, ...userEnv(cluster), ...env],
     volumes: [...storage.volumes, ...files.volumes],
     volumeMounts: [...storage.volumeMounts, ...files.volumeMounts],
   };
@@ -134,6 +140,6 @@ function handoverPod(
 
 /** The Secrets that the Job reads only at its start. Each new connection reads the certificates. */
 export function handoverSecrets(cluster: EtcdCluster, schedule: EtcdBackupSchedule): string[] {
-  const { spec } = handoverPod(cluster, schedule, { args: [], claim: [], defaultImage: "" });
+  const { spec } = handoverPod(cluster, schedule, { args: [], env: [], defaultImage: "" });
   return secretsReadAtStart(spec, clientTlsMounts(cluster).volumes);
 }
