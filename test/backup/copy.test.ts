@@ -18,6 +18,7 @@ import {
   damage,
   jobOn,
   lineage,
+  madeManifest,
   prefix,
   schedule,
   storeSound,
@@ -121,6 +122,27 @@ test("plain backups from before a schedule's encryption are not spread", async (
   const { key } = storeSound(from, 5 * dayMs, { encryption: { recipients: ["age1a"] } });
   await run();
   assert.deepEqual(to.keys, [key, manifestKey(key)]);
+});
+
+const storeEncrypted = (storage: MemoryDestination, day: number): string =>
+  storeSound(storage, day * dayMs, {
+    key: `${madeManifest(day * dayMs).key}.age`,
+    encryption: { recipients: ["age1a"] },
+  }).key;
+
+test("no plain backup is copied beside an encrypted one, and a copy that falls behind fails", async () => {
+  const { from, to, run } = pair();
+  const key = storeEncrypted(from, 5);
+  const { outcome, message } = await run();
+  assert.equal(outcome, "Succeeded");
+  assert.match(message, /4 left out/);
+  storeSound(from, 6 * dayMs);
+  const refused = await run();
+  assert.deepEqual([refused.outcome, refused.reason], ["Failed", "InvalidConfig"]);
+  assert.deepEqual(to.keys, [key, manifestKey(key)]);
+  const next = storeEncrypted(from, 7);
+  assert.equal((await run()).outcome, "Succeeded");
+  assert.deepEqual(to.keys, [key, manifestKey(key), next, manifestKey(next)]);
 });
 
 test("a copy that was lost is reported", async () => {

@@ -248,6 +248,30 @@ test("an encrypted backup is marked, and is never created as a plain one", async
   assert.deepEqual([code, errors.includes("AGE-SECRET")], [2, false]);
 });
 
+test("a backup to --storage gets the schedule's keys, and never stops a plain schedule", async () => {
+  const encryption = { recipients: ["age1a"] };
+  const at = (bucket: string) => ({ destination: { s3: { bucket } } });
+  const plain = schedule("plain", at("open"));
+  const objects = [cluster("orders"), plain, schedule("daily", { ...at("closed"), encryption })];
+  for (const [flags, wanted] of [
+    ["--storage=s3://closed", encryption],
+    ["--storage=s3://other", encryption],
+    ["--storage=s3://open", undefined],
+    ["--storage=s3://open/once --encrypt-to=age1b", { recipients: ["age1b"] }],
+  ] as const) {
+    const { request, errors } = await quoin(`backup orders ${flags}`, { objects });
+    assert.ok(request, errors);
+    assert.deepEqual((request as EtcdBackup).spec.encryption, wanted, flags);
+  }
+  for (const flag of ["--schedule=plain", "--storage=s3://open"]) {
+    const { code, errors, request } = await quoin(`backup orders ${flag} --encrypt-to=age1b`, {
+      objects,
+    });
+    assert.deepEqual([code, request], [1, undefined]);
+    assert.match(errors, /spec.encryption in EtcdBackupSchedule plain/);
+  }
+});
+
 test("restore distinguishes a folder from a file", async () => {
   const at = (prefix: string) => ({ s3: { ...s3, prefix } });
   const cases: [flags: string, holds: string | undefined, location: object][] = [

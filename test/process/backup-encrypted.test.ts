@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
 import {
   createMembers,
@@ -15,6 +15,8 @@ import {
 } from "../../rigs/members/member.ts";
 import { firstRelease } from "../../rigs/releases.ts";
 import { type JobReport, parseJobReport } from "../../src/backup/index.ts";
+import { peerUrl, TrialMember } from "../../src/backup/verify/trial-member.ts";
+import { Archiver } from "./archiver-rig.ts";
 import { contents, type EndedJob, filesBelow, runJob, tempDir } from "./backup-rig.ts";
 
 const secret = "a value that nobody may read";
@@ -134,6 +136,47 @@ test("after a change of keys each backup needs its own, and a wrong key changes 
     (await succeeded(runJob(...verify, ...both))).manifest.verified?.decryption,
     "PrivateKey",
   );
+});
+
+test("neither a backup nor an archiver stores plain text after an encrypted backup", async () => {
+  const [, ...flags] = saveFlags("sealed");
+  await using running = new Archiver(flags);
+  await running.complete();
+  const encrypted = [...saveFlags("sealed"), `--encrypt-to=${newKey("sealing")}`];
+  const { uri } = await succeeded(runJob(...encrypted));
+  using client = member.client();
+  await client.kv.put("later", secret);
+  const stopped = await running.job.ended;
+  const stored = filesBelow(at("sealed"));
+  const later = [await runJob("save", ...flags), await runJob("archive", ...flags)];
+  for (const { code, report } of [stopped, ...later]) {
+    assert.deepEqual([code, report?.reason], [3, "InvalidConfig"]);
+    assert.ok(report?.message.includes(uri), report?.message);
+  }
+  assert.deepEqual(filesBelow(at("sealed")), stored);
+  await succeeded(runJob(...encrypted));
+  await succeeded(runJob(...saveFlags("sealed/plain")));
+});
+
+test("a trial member listens only on Unix sockets, however long the path of their folder is", async () => {
+  const dir = at(`a, b#${"x".repeat(150)}`);
+  const trial = await succeeded(
+    runJob(...saveFlags("trial"), "--verify=Restore", `--scratch-dir=${dir}`),
+  );
+  assert.equal(trial.manifest.verified?.kind, "Restore");
+
+  const dataDir = join(dir, "data");
+  const named = ["--name=m", `--initial-cluster=m=${peerUrl}`, "--initial-cluster-token=t"];
+  await succeeded(runJob("restore", at("trial"), `--data-dir=${dataDir}`, ...named));
+  const command = [process.execPath, resolve("src/bin/quoin.ts"), "server"] as const;
+  const { signal } = new AbortController();
+  await using started = new TrialMember({ command, name: "m", dir, dataDir, token: "t", signal });
+  await started.ready(Date.now);
+  const files = `/proc/${started.pid}/fd`;
+  const open = readdirSync(files).map((it) => readlinkSync(join(files, it)));
+  const tcp = ["tcp", "tcp6"].flatMap((it) => readFileSync(`/proc/net/${it}`, "utf8").split("\n"));
+  const inodes = tcp.map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
+  assert.deepEqual(new Set(open).intersection(new Set(inodes)), new Set());
 });
 
 for (const commit of [firstRelease, "b65d503"]) {

@@ -21,8 +21,10 @@ import {
   startOfHistory,
 } from "../archive/index.ts";
 import type { JoinedAncestry } from "../cluster/log.ts";
+import { newestIfEncrypted, PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { graphOf, historiesOfFamily } from "../graph/index.ts";
+import { uriOf } from "../job.ts";
 import { findRelatives } from "../look-up/relatives.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { lockFrom } from "../retention/housekeeping.ts";
@@ -62,6 +64,12 @@ export function newestOwn(
   return own.findLast(({ id }) => retainedHistories?.includes(id)) ?? own.at(-1);
 }
 
+/** The key of an encrypted backup, if an archiver without keys must store nothing beside it. */
+export const forbidsPlainLog = (
+  { keys }: ArchiveStore,
+  { backups }: ArchiveContents,
+): string | undefined => (keys.encryption === undefined ? newestIfEncrypted(backups) : undefined);
+
 export class Histories {
   readonly #store: ArchiveStore;
   readonly #options: ArchiveOptions;
@@ -91,6 +99,8 @@ export class Histories {
       if (isOf(error, ["BucketMissing"])) return noContents;
       throw error;
     });
+    const encrypted = forbidsPlainLog(store, archiveContents);
+    if (encrypted !== undefined) throw new PlainTextRefused(uriOf(store.destination, encrypted));
     const ancestry = await this.#members.ancestry(survey);
     const newest = newestOwn(
       archiveContents,

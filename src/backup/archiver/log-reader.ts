@@ -8,6 +8,7 @@ import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/inde
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiveStore, formatMax, takeoverOf } from "../archive/index.ts";
 import { joinedAncestry } from "../cluster/log.ts";
+import { PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { sleepUnlessAborted } from "../wake.ts";
@@ -112,8 +113,8 @@ export class LogReader {
   }
 
   /**
-   * Runs until the signal aborts. Rejects only for a refused password, because the variable that holds
-   * it can change only with a new process.
+   * Runs until the signal aborts. Rejects only for a refused password and for missing keys, because
+   * those can change only with a new process.
    */
   async run(): Promise<void> {
     const begun = performance.now();
@@ -122,6 +123,7 @@ export class LogReader {
         await this.#attempt();
       } catch (error) {
         if (this.#signal.aborted) return;
+        if (error instanceof PlainTextRefused) throw error;
         const isPermanent = this.#hasLoggedIn || performance.now() - begun > passwordMs;
         if (error instanceof PasswordRefused && isPermanent) {
           const advice = "If the password has changed, start the archiver with the new one.";
@@ -140,7 +142,7 @@ export class LogReader {
     }
   }
 
-  /** Another archiver has begun a later history of this cluster. */
+  /** The storage shows that the writer must not go on, as when another archiver has begun a later history. */
   supersede(): void {
     this.#isSuperseded = true;
     this.#stream?.abort();

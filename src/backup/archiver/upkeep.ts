@@ -39,7 +39,7 @@ import { retention } from "../retention/housekeeping.ts";
 import { Wake } from "../wake.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectDivergedBases } from "./checks.ts";
-import { newestOwn } from "./histories.ts";
+import { forbidsPlainLog, newestOwn } from "./histories.ts";
 import type { LogReader, UpkeepRequests } from "./log-reader.ts";
 import { LogRecipients } from "./log-recipients.ts";
 import type { Members } from "./members.ts";
@@ -200,6 +200,7 @@ export class Upkeep implements UpkeepRequests {
     const retainedHistories = reader.retainedHistories && [...reader.retainedHistories, id];
     if (
       history?.record === undefined ||
+      forbidsPlainLog(this.#store, archiveContents) !== undefined ||
       newestOwn(archiveContents, options, clusterID, retainedHistories) !== history
     ) {
       reader.supersede();

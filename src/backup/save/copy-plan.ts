@@ -12,6 +12,7 @@ import {
   visibleDamage,
 } from "../catalog/catalog.ts";
 import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
+import { newestIfEncrypted } from "../encryption/plain-text.ts";
 import {
   descendantsOf,
   familyOf,
@@ -55,6 +56,25 @@ export function mayBeCopied(
   const isUnderWay = recordsOf(backup, "manifest").length === 0 && isVerifying(manifest, nowMs);
   if (failure !== undefined || isUnderWay || manifest.archive?.extra) return false;
   return manifest.encryption !== undefined || !options.onlyEncrypted;
+}
+
+interface PlainSources {
+  /** The plain backups that are not copied, because the second storage's newest is or will be encrypted. */
+  readonly withheld: readonly BackupWithManifest[];
+  /** The key of the newest copy, if one of those backups is newer. The copies then fall behind. */
+  readonly blockedBy: string | undefined;
+}
+
+export function plainSources(
+  sources: readonly BackupWithManifest[],
+  copies: readonly StoredBackup[],
+): PlainSources {
+  const willBeEncrypted = newestIfEncrypted([...copies, ...sources]) !== undefined;
+  const blockedBy = willBeEncrypted ? undefined : newestIfEncrypted(copies);
+  if (!willBeEncrypted && blockedBy === undefined) return { withheld: [], blockedBy };
+  const copied = new Set(copies.filter(hasManifest).map(({ key }) => key));
+  const withheld = sources.filter(({ key, manifest }) => !manifest.encryption && !copied.has(key));
+  return { withheld, blockedBy };
 }
 
 /**

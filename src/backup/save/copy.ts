@@ -17,6 +17,7 @@ import {
 } from "../catalog/catalog.ts";
 import { newestFirst } from "../catalog/manifests.ts";
 import { type VerificationResult, writeKeyClaim } from "../catalog/records.ts";
+import { PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { graphOfBackups, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
@@ -28,7 +29,13 @@ import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
-import { followedBackups, mayBeCopied, schedulesOf, worthCopying } from "./copy-plan.ts";
+import {
+  followedBackups,
+  mayBeCopied,
+  plainSources,
+  schedulesOf,
+  worthCopying,
+} from "./copy-plan.ts";
 import { checkCopyOutlook } from "./copy-verdict.ts";
 import { assertDistinct } from "./distinct.ts";
 import { commitManifest, deleteFailedObject } from "./publish.ts";
@@ -42,27 +49,34 @@ export async function copy(options: CopyOptions, from: Job, to: Job): Promise<Jo
   const selection = select(first, options);
   const found = followedBackups(first, selection, options);
   if (found.length === 0) throw noneOf(options, backups, from);
-  const allowed = found.filter((it) => mayBeCopied(it, options, nowMs));
-  const sources = allowed.map(({ manifest }) => manifest);
   const readCopies = () => readCatalog(to.destination, prefix).catch(orNewFolder);
   const before = await readCopies();
   await assertDistinct(found, before, from, to);
   const isChecked = await passOnResults(found, before, to);
   await sweep(options, to);
   const copies = isChecked ? await readCopies() : before;
+  const usable = found.filter((it) => mayBeCopied(it, options, nowMs));
+  const { withheld, blockedBy } = plainSources(usable, copies);
+  const allowed = usable.filter((it) => !withheld.includes(it));
+  const sources = allowed.map(({ manifest }) => manifest);
   const copiesByKey = new Map(copies.map((it) => [it.key, it]));
   const missing = allowed.filter(({ key }) => copiesByKey.get(key)?.kind !== "manifest");
   const schedules = schedulesOf(options, first, sources);
   const prune = () => pruneAll(schedules, to);
   const problems = sources.flatMap(({ key }) => damageOf(copiesByKey.get(key), to) ?? []);
   const copied = { count: 0, present: sources.length - missing.length - problems.length };
+  if (blockedBy !== undefined)
+    problems.push(
+      new PlainTextRefused(uriOf(to.destination, blockedBy), "Encrypt the next backup."),
+    );
   for (const manifest of worthCopying(schedules, copies, missing, nowMs).sort(newestFirst)) {
     const result = await copyOrExplain(options, manifest, from, to, prune);
     if (result === "Copied") copied.count++;
     else if (result !== "Gone") problems.push(result);
   }
   await prune();
-  const summary = `Backups in ${to.destination.uri}: ${copied.count} copied, ${copied.present} there already`;
+  const leftOut = withheld.length > 0 ? `, ${withheld.length} left out as plain text` : "";
+  const summary = `Backups in ${to.destination.uri}: ${copied.count} copied, ${copied.present} there already${leftOut}`;
   const figures = () => ({
     copied,
     ...(to.pruned && { pruned: to.pruned }),

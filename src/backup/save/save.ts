@@ -6,11 +6,17 @@ import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/text/sizes.ts";
 import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
+import type { StoredBackup } from "../catalog/catalog.ts";
 import { isSafetyBackup } from "../catalog/manifests.ts";
 import { writeKeyClaim } from "../catalog/records.ts";
 import { type Outlook, outlookOfBackup } from "../choice/outlook.ts";
 import type { ChosenMember } from "../cluster/choose-member.ts";
 import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
+import {
+  newestIfEncrypted,
+  newestKeyIfEncrypted,
+  PlainTextRefused,
+} from "../encryption/plain-text.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { backupWithKey } from "../graph/index.ts";
 import { identify } from "../identity/find.ts";
@@ -149,6 +155,7 @@ async function upload(given: SaveOptions, job: Job, machine: Machine): Promise<U
     // List again after a wait. Log that was archived meanwhile would otherwise seem to be newer
     // than this backup.
     if (isListingOld()) await listAgain();
+    await assertStaysEncrypted(options, job, before?.backups);
     return {
       options,
       problem,
@@ -174,6 +181,20 @@ function assertSameData(
     return;
   const text = `${endpoint} has other data than the archived cluster. Nothing was stored; the archiver begins a new history.`;
   throw new BackupError("SnapshotFailed", text, { transient: true });
+}
+
+/** `backups` is undefined if they could not be read. */
+async function assertStaysEncrypted(
+  options: SaveOptions,
+  job: Job,
+  backups: readonly StoredBackup[] | undefined,
+): Promise<void> {
+  if (job.keys.encryption !== undefined) return;
+  const { destination, prefix } = storeOf(options, job);
+  const key = backups
+    ? newestIfEncrypted(backups)
+    : await newestKeyIfEncrypted(destination, prefix);
+  if (key !== undefined) throw new PlainTextRefused(uriOf(destination, key));
 }
 
 /** Refuses a cluster whose standby has taken over. Its backup would seem newer than the successor's data. */

@@ -2,7 +2,8 @@
 
 import { UsageError } from "../../cli/index.ts";
 import { isMixed, mixedText } from "../../lib/secrets/age-file.ts";
-import { orUndefined } from "../../operator/runtime/index.ts";
+import { storageUri } from "../../operator/cluster/objects/index.ts";
+import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
 import {
   type BackupOptions,
   droppedFrom,
@@ -54,11 +55,8 @@ export async function backup(line: CommandLine, context: CommandContext): Promis
   const encryption = encryptionOf(flags);
   // Fail now on a misspelt name. Otherwise the backup would wait for that cluster.
   await api.get<EtcdCluster>(resources.etcdClusters, namespace, cluster);
-  const options = {
-    ...(await optionsFor(line, context)),
-    ...encryption,
-    clusterRef: { name: cluster },
-  };
+  const given = { ...(await optionsFor(line, context)), clusterRef: { name: cluster } };
+  const options = { ...given, ...(await encryptionFor(given, encryption, line, context)) };
   const verify = flags.verify === undefined ? undefined : verificationOf(flags.verify);
   const { apiVersion, kind } = resources.etcdBackups;
   const marks = options.encryption && { annotations: encryptionAnnotations(options) };
@@ -113,6 +111,51 @@ async function optionsFor(
   const url = storageOfVariable(context);
   if (url !== undefined) return optionsAt(url);
   throw new Refusal(`no destination: ${cluster} has no backup schedule; give ${storageHint}`);
+}
+
+/**
+ * The keys of --encrypt-to, or else those of the cluster's schedules. A schedule that writes to the
+ * same storage decides, because no plain backup may follow an encrypted one there.
+ */
+async function encryptionFor(
+  { destination, encryption }: BackupOptions,
+  ofFlags: Pick<BackupOptions, "encryption">,
+  { cluster, flags }: CommandLine,
+  context: CommandContext,
+): Promise<Pick<BackupOptions, "encryption">> {
+  if (encryption !== undefined || (flags.storage === undefined && !ofFlags.encryption))
+    return ofFlags;
+  const schedules = await schedulesIfAllowed(cluster, context);
+  const uri = storageUri(destination, "");
+  const sharing = schedules.filter(({ spec }) => storageUri(spec.destination, "") === uri);
+  const encrypting = (sharing.length > 0 ? sharing : schedules).find(
+    (it) => it.spec.encryption !== undefined || lacksEncryption(it),
+  );
+  if (ofFlags.encryption !== undefined) {
+    const [plain] = encrypting ? [] : sharing;
+    if (plain === undefined) return ofFlags;
+    throw new Refusal(
+      `set spec.encryption in EtcdBackupSchedule ${plain.metadata.name}, or give a --storage with another prefix: that schedule could store no plain backup after an encrypted one`,
+    );
+  }
+  const inherited = encrypting && optionsFrom(encrypting).encryption;
+  if (encrypting === undefined || inherited === undefined) return {};
+  context.stderr(`Encrypting with the keys of EtcdBackupSchedule ${encrypting.metadata.name}\n`);
+  return { encryption: inherited };
+}
+
+/** A user may create backups without the right to list schedules. The Job still checks its storage. */
+async function schedulesIfAllowed(
+  cluster: string,
+  context: CommandContext,
+): Promise<EtcdBackupSchedule[]> {
+  try {
+    return await readReferring(resources.etcdBackupSchedules, cluster, context);
+  } catch (error) {
+    if (!(error instanceof KubeError && error.status === 403)) throw error;
+    context.stderr("You may not list the schedules, so the backup does not get their keys\n");
+    return [];
+  }
 }
 
 /** Refuses a backup whose encryption or lock an older CRD would drop. */

@@ -24,6 +24,13 @@ export function transientFaults(
     for (const name of Object.keys(fault) as (keyof StorageFaults)[])
       Object.assign(storage.faults, { [name]: calmStorage[name] });
   };
+  const changeKeys = async (): Promise<void> => {
+    keys.change();
+    say(`changes to the key ${keys.current}`);
+    for (const site of stage.sites) site.archivers[0]?.terminate();
+    await world.sleep(aWhile());
+    stage.standby?.giveKeys();
+  };
   return {
     async kills() {
       const { site } = stage;
@@ -55,20 +62,18 @@ export function transientFaults(
     },
     async "two-archivers"() {
       const { site } = stage;
-      const key = random.chance(75) ? keys.current : keys.current === undefined ? 1 : undefined;
+      const otherKey =
+        keys.current === undefined && !stage.scene.swarm.hasSwitchovers ? 1 : undefined;
+      const key = random.chance(75) ? keys.current : otherKey;
       const second = site.startArchiver(1, key);
       say(`starts ${second.name} beside the first, with the key ${key}`);
       await world.sleep(2 * aWhile());
       second.terminate();
       await second.ended;
+      // No plain text is stored after that archiver's base, so the administrator encrypts everything.
+      if (keys.current === undefined && key !== undefined) await changeKeys();
     },
-    async keys() {
-      keys.change();
-      say(`changes to the key ${keys.current}`);
-      for (const site of stage.sites) site.archivers[0]?.terminate();
-      await world.sleep(aWhile());
-      stage.standby?.giveKeys();
-    },
+    keys: changeKeys,
     outages: () => upsetStorage({ failPercent: random.pick([20, 100]) }),
     slow: () => upsetStorage({ delayMs: random.pick([1500, 6000]) }),
     "lost-answers": () => upsetStorage({ losePercent: random.pick([20, 60]) }),
