@@ -68,7 +68,7 @@ test("retain() keeps an artifact from the future", () => {
   assert.equal(kept.length, 2);
 });
 
-test("retain() keeps the newest of each of the last N days that have any", () => {
+test("retain() keeps the first of each of the last N days that have any", () => {
   const all = [
     ...daily("2026-02-25", "2026-02-27", "01"),
     ...daily("2026-02-25", "2026-02-27", "22"),
@@ -76,18 +76,34 @@ test("retain() keeps the newest of each of the last N days that have any", () =>
     ...daily("2026-03-02", "2026-03-02", "01"),
   ];
   assert.deepEqual(keptOf(all, { keepDaily: 3 }, "2026-03-02T05:00:00Z"), [
-    "2026-02-26T22",
+    "2026-02-26T01",
+    "2026-02-27T01",
     "2026-02-27T22",
     "2026-03-02T01",
   ]);
 });
 
+test("retain() keeps a day's first backup although a wrong clock has dated the next one", () => {
+  const times = ["2026-01-05T03", "2027-01-01T00", "2026-01-05T10", "2026-01-05T11"];
+  const all = times.map((time, sequence) =>
+    madeManifest(`${time}:00:00Z`, { origin: { sequence } }),
+  );
+  assert.deepEqual(keptOf(all, { keepDaily: 1 }, "2026-01-05T12:00:00Z"), [
+    "2026-01-05T03",
+    "2026-01-05T10",
+    "2026-01-05T11",
+  ]);
+});
+
 test("retain() cuts days at midnight UTC, whatever the zone of the process", () => {
-  const all = [madeManifest("2026-03-28T23:59:59Z"), madeManifest("2026-03-29T00:00:00Z")];
   // The night in which Europe's clocks jump.
+  const times = ["28T23:59:59", "29T00:00:00", "29T09:00:00", "29T10:00:00", "29T11:00:00"];
+  const all = times.map((time) => madeManifest(`2026-03-${time}Z`));
   assert.deepEqual(keptOf(all, { keepDaily: 2 }, "2026-03-29T12:00:00Z"), [
     "2026-03-28T23",
     "2026-03-29T00",
+    "2026-03-29T10",
+    "2026-03-29T11",
   ]);
 });
 
@@ -96,8 +112,9 @@ test("retain() counts ISO weeks, Monday to Sunday, across the end of a year", ()
   const all = daily("2026-12-20", "2027-01-05");
   assert.deepEqual(keptOf(all, { keepWeekly: 4 }, "2027-01-05T12:00:00Z"), [
     "2026-12-20T03",
-    "2026-12-27T03",
-    "2027-01-03T03",
+    "2026-12-21T03",
+    "2026-12-28T03",
+    "2027-01-04T03",
     "2027-01-05T03",
   ]);
 });
@@ -105,10 +122,11 @@ test("retain() counts ISO weeks, Monday to Sunday, across the end of a year", ()
 test("retain() counts months across the end of a year and a leap day", () => {
   const all = daily("2027-11-01", "2028-03-02");
   assert.deepEqual(keptOf(all, { keepMonthly: 5 }, "2028-03-02T12:00:00Z"), [
-    "2027-11-30T03",
-    "2027-12-31T03",
-    "2028-01-31T03",
-    "2028-02-29T03",
+    "2027-11-01T03",
+    "2027-12-01T03",
+    "2028-01-01T03",
+    "2028-02-01T03",
+    "2028-03-01T03",
     "2028-03-02T03",
   ]);
 });
@@ -120,11 +138,13 @@ test("retain() keeps what any of the rules wants, and says which", () => {
   assert.deepEqual(
     kept.map(({ manifest, why }) => [manifest.startTime.slice(5, 10), why.join(", ")]),
     [
-      ["03-10", "newest, newest verified, last, age, day, week, month"],
-      ["03-09", "last, age, day"],
-      ["03-08", "day, week"],
-      ["02-28", "month"],
-      ["01-31", "month"],
+      ["03-10", "newest, newest verified, last, age, day"],
+      ["03-09", "last, age, day, week, second newest"],
+      ["03-08", "day"],
+      ["03-02", "week"],
+      ["03-01", "month"],
+      ["02-01", "month"],
+      ["01-01", "month"],
     ],
   );
 });
@@ -148,12 +168,12 @@ test("retain() also keeps the newest verified one that was taken with a quorum",
 });
 
 test("retain() prefers a verified artifact for a day, week or month", () => {
-  const verified = madeManifest("2026-01-01T01:00:00Z");
-  const later = unverified(madeManifest("2026-01-01T23:00:00Z"));
-  const today = madeManifest("2026-01-02T01:00:00Z");
-  assert.deepEqual(keptOf([verified, later, today], { keepDaily: 2 }, "2026-01-02T02:00:00Z"), [
+  const first = unverified(madeManifest("2026-01-01T00:00:00Z"));
+  const all = [first, ...["01", "02"].flatMap((hour) => daily("2026-01-01", "2026-01-02", hour))];
+  assert.deepEqual(keptOf(all, { keepDaily: 2 }, "2026-01-02T02:00:00Z"), [
     "2026-01-01T01",
     "2026-01-02T01",
+    "2026-01-02T02",
   ]);
 });
 
@@ -232,6 +252,22 @@ test("retain() run after every backup keeps in the end what a single run at the 
         present.map((it) => it.key),
         present.length === 0 ? [] : atOnce,
       );
+    }),
+  );
+});
+
+test("under calendar rules, a run by hand displaces neither the backup before it nor a period's", async () => {
+  await fc.assert(
+    fc.property(someArtifacts, someRules, (all, { keepDaily = 1, keepWeekly, keepMonthly }) => {
+      const last = all.at(-1);
+      fc.pre(last?.verified !== undefined && keepDaily > 0);
+      const rules = { keepDaily, keepWeekly, keepMonthly };
+      const byHand = madeManifest(Date.parse(last?.startTime ?? "") + 60_000);
+      const { dropped } = retain([...all, byHand], rules, 0);
+      for (const { manifest, why } of retain(all, rules, 0).kept) {
+        const isOfPeriod = why.some((it) => ["day", "week", "month"].includes(it));
+        if (isOfPeriod || manifest === last) assert(!dropped.includes(manifest), manifest.key);
+      }
     }),
   );
 });

@@ -76,6 +76,29 @@ test("an empty rule stops all deletions, also those of the archiver's bases", ()
   }
 });
 
+test("an age or a window that may mean months stops all deletions, and says why", () => {
+  for (const line of [lines.save, lines.archive, lines.copy]) {
+    for (const age of ["1m", "1.5m", "24m"]) {
+      assert.partialDeepStrictEqual(parsed(line, `--max-age=${age}`), { deletesNothing: true });
+      assert.match(warned(line, `--max-age=${age}`), /--max-age.*minutes.*deletes nothing/);
+    }
+    for (const age of ["6m0s", "25m", "186d"])
+      assert.ok(!("deletesNothing" in parsed(line, `--max-age=${age}`)), age);
+  }
+  const variable = { BACKUP_ARCHIVE_WINDOW: "6m" };
+  assert.partialDeepStrictEqual(parseOptions(["save", "/a"], variable), { deletesNothing: true });
+  assert.ok(!("deletesNothing" in parseOptions(["archive", "/a", "--window=9d"], variable)));
+  for (const archive of [
+    parsed("archive /a --window=6m"),
+    parseOptions(["archive", "/a"], variable),
+  ]) {
+    assert.ok(archive.kind === "archive" && archive.deletesNothing);
+    assert.match(String(archive.warnings), /186d.*deletes nothing/);
+    assert.equal(archive.windowMs, 7 * 86_400_000);
+    assert.partialDeepStrictEqual(parsed("save", ...archive.saveArgs), { deletesNothing: true });
+  }
+});
+
 test("a garbled storage, folder or name is refused by its cause", () => {
   for (const [text, cause] of Object.entries({
     "~/b": /~ that/,
@@ -127,7 +150,7 @@ test("the operator's flags take whatever a resource can hold", () => {
       source: "a%20$B",
     },
     "save --s3-bucket=b --max-age=1.500h --keep-last=0": { retention: { maxAgeMs: 5_400_000 } },
-    "save --s3-bucket=b --max-age=6m": { retention: { maxAgeMs: 360_000 } },
+    "save --s3-bucket=b --max-age=6m": { deletesNothing: true },
   }))
     assert.partialDeepStrictEqual(parsed(line), wanted);
 });

@@ -3,9 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildCronJob } from "../../src/operator/backup/objects/cron-job.ts";
-import { mayDelete } from "../../src/operator/backup/objects/jobs.ts";
+import { mayDelete, prunes } from "../../src/operator/backup/objects/jobs.ts";
 import type { ObservedSchedule } from "../../src/operator/backup/observe/observe.ts";
-import type { EtcdBackup, EtcdBackupScheduleSpec } from "../../src/operator/types/index.ts";
+import type {
+  BackupRetention,
+  EtcdBackup,
+  EtcdBackupScheduleSpec,
+} from "../../src/operator/types/index.ts";
 import { ago, backup, cluster, done, observedSchedule, schedule } from "./backup-records.ts";
 import { planSchedule } from "./status/checked-plans.ts";
 
@@ -27,6 +31,20 @@ const ready = (p: ReturnType<typeof plan>): string => {
   return `${condition?.status} ${condition?.reason}`;
 };
 const messageOf = (p: ReturnType<typeof plan>): string => p.status.conditions?.[0]?.message ?? "";
+
+test("a maxAge that may mean months gives the Jobs no rule, and BackupReady says why", () => {
+  const jobOf = (retention: BackupRetention) =>
+    buildCronJob(schedule({ retention }), cluster(), "quoin:dev").spec?.jobTemplate.spec;
+  const retention = { maxAge: "6m", keepLast: 1 };
+  assert.equal(prunes(jobOf(retention)), false);
+  assert.match(messageOf(steady({ retention }, [])), /spec.retention.*6m.*186d.*6m0s/);
+  const copy = { destination: { pvc: { claimName: "second" } }, retention };
+  assert.match(messageOf(steady({ copy }, [])), /spec.copy.retention.*6m/);
+  for (const maxAge of ["186d", "6m0s"]) {
+    assert.equal(prunes(jobOf({ maxAge })), true);
+    assert.doesNotMatch(messageOf(steady({ retention: { maxAge } }, [])), /maxAge/);
+  }
+});
 
 test("planSchedule() makes the immediate backup once, then the CronJob", () => {
   const fresh = schedule({ immediate: true });

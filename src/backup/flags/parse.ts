@@ -15,7 +15,13 @@ import { claimOptions, handOverOptions, pairQuestionOf, reopenOptions } from "./
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
-import { checkEmpty, describeTypingSlips, refuseGarbled } from "./typed.ts";
+import {
+  checkEmpty,
+  describeTypingSlips,
+  doubtfulAges,
+  refuseGarbled,
+  storingCommands,
+} from "./typed.ts";
 import { FlagValues, invalid } from "./values.ts";
 
 /** `warnings` are about values that may not be what the user meant. Throws BackupError InvalidConfig, which names the flag. */
@@ -30,7 +36,8 @@ export function optionsOf(
     const options = readOptions(kind, typed, urls, env);
     const storage = kind === "pull" ? undefined : storageUrlOf(urls[0], typed.texts, env);
     const slips = describeTypingSlips(typed.with({ storage, "to-storage": urls[1] }));
-    const warnings = [...checkEmpty(typed, options), ...slips];
+    const ages = storingCommands.includes(kind) ? doubtfulAges(typed, env) : [];
+    const warnings = [...checkEmpty(typed, options), ...ages, ...slips];
     return { ...options, ...(warnings.length > 0 && { warnings }) };
   } catch (error) {
     // Add the garbled values as likely causes. The URL is left out, because its own error names the

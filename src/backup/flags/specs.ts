@@ -40,10 +40,10 @@ export const connectionFlags = inSection(
 export const keepingFlags: readonly FlagSpec[] = [
   ...inSection("Retention (a backup is kept if any rule selects it; without rules, all are kept)", [
     flag("--keep-last=N", "the newest N"),
-    flag("--max-age=DURATION", "all up to this age, such as 30d (m means minutes)"),
-    flag("--keep-daily=N", "the newest of each of the last N days"),
-    flag("--keep-weekly=N", "the newest of each of the last N weeks"),
-    flag("--keep-monthly=N", "the newest of each of the last N months"),
+    flag("--max-age=DURATION", "all up to this age, such as 30d"),
+    flag("--keep-daily=N", "the first of each of the last N days, and the two newest"),
+    flag("--keep-weekly=N", "the same for weeks"),
+    flag("--keep-monthly=N", "the same for months"),
     flag(
       "--sweep-after=DURATION",
       "remove unfinished uploads older than this (default 1d on S3, 7d on Google Storage and Azure, and in a directory 10m without a write)",

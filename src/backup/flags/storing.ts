@@ -7,6 +7,7 @@
  */
 
 import { parsePeriod } from "../../lib/text/duration.ts";
+import { slipInAge } from "../../lib/text/typing-slips.ts";
 import { ancestorsMax } from "../catalog/manifests.ts";
 import {
   type ArchiveOptions,
@@ -29,7 +30,7 @@ import {
   scratchDirOf,
   userOf,
 } from "./recurring.ts";
-import { hasEmptyRule, hasRule } from "./typed.ts";
+import { hasDoubtfulRule, hasRule, windowVariable } from "./typed.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
 export function keepingOptions(
@@ -49,12 +50,12 @@ export function keepingOptions(
     .split(/[,\s]+/)
     .filter(Boolean)
     .slice(0, ancestorsMax);
-  const deletesNothing = hasEmptyRule(flags);
+  const deletesNothing = hasDoubtfulRule(flags, env);
   return {
     ...choiceOf(flags),
     lineage,
     ...(ancestors.length === 0 ? {} : { ancestors }),
-    // With an empty rule, the backup still joins the default schedule, so that a later run can delete it.
+    // With such a rule, the backup still joins the default schedule, so that a later run can delete it.
     ...(hasRule(flags) && { retention: deletesNothing ? {} : retention }),
     ...(deletesNothing && { deletesNothing }),
     ...optional("lock", lockOf(flags)),
@@ -118,13 +119,11 @@ export function saveOptions(
 }
 
 function windowOf(env: Variables): number | undefined {
-  const text = env["BACKUP_ARCHIVE_WINDOW"];
+  const text = env[windowVariable];
   if (!text) return undefined;
   const windowMs = parsePeriod(text);
   if (windowMs !== undefined && windowMs > 0) return windowMs;
-  throw invalid(
-    `set BACKUP_ARCHIVE_WINDOW to a duration such as 7d; it is ${JSON.stringify(text)}`,
-  );
+  throw invalid(`set ${windowVariable} to a duration such as 7d; it is ${JSON.stringify(text)}`);
 }
 
 const weekMs = 168 * 3_600_000;
@@ -137,7 +136,10 @@ export function archiveOptions(
   const flags = withDefaultNames(given, "base");
   const save = saveOptions(flags, destination, env);
   const intervalMs = intervalOf(flags);
-  const windowMs = flags.durationMs("window") ?? save.windowMs ?? weekMs;
+  // The window also sets how often a base is taken. With minutes and no deletions, bases would fill
+  // the storage.
+  const isDoubtful = slipInAge(flags.get("window") ?? env[windowVariable] ?? "") !== undefined;
+  const windowMs = isDoubtful ? weekMs : (flags.durationMs("window") ?? save.windowMs ?? weekMs);
   if (windowMs < intervalMs) {
     throw invalid(
       `set --window to at least the interval of ${intervalMs / 1000}s; it is ${windowMs / 1000}s`,

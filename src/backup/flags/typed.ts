@@ -1,8 +1,9 @@
 /** Decides what an empty or garbled value does (src/backup/DESIGN.md#typed-values). */
 
 import { quoted } from "../../lib/text/quoted.ts";
-import { slipIn, slipInNumber } from "../../lib/text/typing-slips.ts";
+import { slipIn, slipInAge, slipInNumber } from "../../lib/text/typing-slips.ts";
 import { type DestinationOptions, storageKinds } from "../storage/destination.ts";
+import type { Variables } from "../storage/kind.ts";
 import { checkPath } from "../typed-path.ts";
 import { type FlagValues, invalid } from "./values.ts";
 
@@ -11,7 +12,7 @@ const numbers = [...rules, "sweep-after", "window", "interval", "lock-period", "
 
 /** If one of these is empty, a command stores its backup and deletes nothing. */
 const deleting = [...rules, "sweep-after", "schedule"];
-const storingCommands = ["save", "archive", "copy"];
+export const storingCommands = ["save", "archive", "copy"];
 
 /** If one of these is empty, its default applies. That neither loses data nor sends it to another server. */
 const harmless = [
@@ -24,8 +25,24 @@ const harmless = [
 /** Whether a retention rule was given, even with an empty value. */
 export const hasRule = (flags: FlagValues): boolean => rules.some((name) => !flags.lacks(name));
 
-export const hasEmptyRule = (flags: FlagValues): boolean =>
-  flags.empty.some((name) => deleting.includes(name));
+/** Whether a value is empty or may mean months, so that the command must delete nothing. */
+export const hasDoubtfulRule = (flags: FlagValues, env: Variables): boolean =>
+  flags.empty.some((name) => deleting.includes(name)) || doubtfulAges(flags, env).length > 0;
+
+export const windowVariable = "BACKUP_ARCHIVE_WINDOW";
+
+/** A sentence for each age that may mean months. */
+export function doubtfulAges(flags: FlagValues, env: Variables): string[] {
+  const window = flags.get("window");
+  const ages = {
+    "--max-age": flags.get("max-age"),
+    [window === undefined ? windowVariable : "--window"]: window ?? env[windowVariable],
+  };
+  return Object.entries(ages).flatMap(([name, text]) => {
+    const slip = slipInAge(text ?? "");
+    return slip === undefined ? [] : `${name} ${slip}. Until then, retention deletes nothing.`;
+  });
+}
 
 interface StorageUse {
   readonly kind: string;
@@ -73,19 +90,13 @@ export const describeTypingSlips = (flags: FlagValues): string[] =>
     const slip =
       slipIn(text) ??
       (numbers.includes(name) ? slipInNumber(text) : undefined) ??
-      (["max-age", "window", "lock-period"].includes(name) ? slipInPeriod(text) : undefined);
+      (["max-age", "window", "lock-period"].includes(name) ? slipInPeriod(text) : undefined) ??
+      (name === "lock-period" ? slipInAge(text) : undefined);
     const subject = name.endsWith("storage") ? "The storage's name" : `--${name}`;
     return slip === undefined ? [] : `${subject} ${slip}.`;
   });
 
-/** A larger number before `m` is unlikely to count months. */
-const monthsMax = 24;
-
-function slipInPeriod(text: string): string | undefined {
-  if (/\d ?(M|[Mm]o[a-z]*|[Yy][a-z]*)$/.test(text))
-    return "takes no months or years, and m means minutes. Write days, such as 180d";
-  const count = Number(/^(\d+)m$/.exec(text)?.[1]);
-  return count > 0 && count <= monthsMax
-    ? `has ${text}, in which m means minutes. Write ${count * 31}d for months, or ${text}0s for minutes`
+const slipInPeriod = (text: string): string | undefined =>
+  /\d ?(M|[Mm]o[a-z]*|[Yy][a-z]*)$/.test(text)
+    ? "takes no months or years, and m means minutes. Write days, such as 180d"
     : undefined;
-}

@@ -9,7 +9,16 @@ import type { RetentionRules } from "../options.ts";
 import type { Manifest } from "../types.ts";
 
 /** Which rule keeps an artifact. */
-type Reason = "no rules" | "newest" | "newest verified" | "last" | "age" | "day" | "week" | "month";
+type Reason =
+  | "no rules"
+  | "newest"
+  | "second newest"
+  | "newest verified"
+  | "last"
+  | "age"
+  | "day"
+  | "week"
+  | "month";
 
 interface Retained {
   /** Newest first. */
@@ -52,9 +61,11 @@ export function retain(
   const isYoung = (manifest: Manifest, at: number): boolean =>
     nowMs - Math.max(timeOf(manifest), timeOf(inOrder[at + 1] ?? manifest)) <= maxAgeMs;
   if (maxAgeMs > 0) want("age", inOrder.filter(isYoung));
-  want("day", newestOfEach(inOrder, dayOf, rules.keepDaily));
-  want("week", newestOfEach(inOrder, weekOf, rules.keepWeekly));
-  want("month", newestOfEach(inOrder, monthOf, rules.keepMonthly));
+  want("day", firstOfEach(inOrder, dayOf, rules.keepDaily));
+  want("week", firstOfEach(inOrder, weekOf, rules.keepWeekly));
+  want("month", firstOfEach(inOrder, monthOf, rules.keepMonthly));
+  // After a mistake, a user takes a backup by hand. The one before it is the last with the data.
+  if (rules.keepDaily || rules.keepWeekly || rules.keepMonthly) want("second newest", [inOrder[1]]);
 
   const kept = inOrder.map((manifest) => ({ manifest, why: reasons.get(manifest) ?? [] }));
   return {
@@ -76,10 +87,10 @@ function monthOf(ms: number): number {
 }
 
 /**
- * Picks one artifact from each of the last `count` periods that have any: the newest verified one,
- * or the newest if none is verified.
+ * Picks one artifact from each of the last `count` periods that have any: the first verified one,
+ * or the first if none is verified. So a later run of the same period displaces nothing.
  */
-function newestOfEach(
+function firstOfEach(
   inOrder: readonly Manifest[],
   periodOf: (ms: number) => number,
   count = 0,
@@ -88,12 +99,12 @@ function newestOfEach(
   for (const manifest of inOrder) {
     const period = periodOf(timeOf(manifest));
     const present = chosen.get(period);
-    if (present === undefined) {
-      if (chosen.size === count) break;
-      chosen.set(period, manifest);
-    } else if (present.verified === undefined && manifest.verified !== undefined) {
-      chosen.set(period, manifest);
-    }
+    // A wrong clock may have put another period between two backups of one, so all are visited.
+    const isChosen =
+      present === undefined
+        ? chosen.size < count
+        : present.verified === undefined || manifest.verified !== undefined;
+    if (isChosen) chosen.set(period, manifest);
   }
   return [...chosen.values()];
 }

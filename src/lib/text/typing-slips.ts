@@ -36,3 +36,13 @@ export function slipInNumber(text: string): string | undefined {
     return "has a point that may group thousands (leave it out, or give a fraction a fourth decimal)";
   return /(?![0-9])\p{Nd}/u.test(text) ? "has other digits than 0 to 9" : undefined;
 }
+
+/** A larger number before `m` is unlikely to count months. */
+const monthsMax = 24;
+
+/** For an age such as `6m`, which is six minutes and may be meant as six months. */
+export function slipInAge(text: string): string | undefined {
+  const count = Number(/^([\d.]+)m$/.exec(text)?.[1]);
+  if (!(count >= 1 && count <= monthsMax)) return undefined;
+  return `has ${text}, in which m means minutes. Write ${Math.ceil(count * 31)}d for months, or ${text}0s for minutes`;
+}

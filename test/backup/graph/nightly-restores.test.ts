@@ -77,7 +77,7 @@ for (const [rules, nights, expected] of [
   [{ keepLast: 2 }, 25, range(17, 25)],
   [{ keepLast: 18 }, 40, range(16, 40)],
   [{ keepLast: 45 }, 60, range(9, 60)],
-  [{ keepMonthly: 4 }, 135, [59, 90, 120, ...range(128, 135)]],
+  [{ keepMonthly: 4 }, 135, [30, 60, 91, 121, ...range(127, 135)]],
 ] as const) {
   test(`after ${nights} nightly restores, ${JSON.stringify(rules)} leaves its backups and those of a week`, async () => {
     const staging = new Staging(rules);
@@ -94,9 +94,9 @@ for (const [rules, nights, expected] of [
 test("monthly backups from more than 40 restores ago expire after the restores have ended", async () => {
   const staging = new Staging({ keepLast: 42, keepMonthly: 4 });
   await staging.refresh(range(0, 100));
-  assert.deepEqual(await staging.storedDays(), [29, ...range(52, 100)]);
+  assert.deepEqual(await staging.storedDays(), [0, 30, ...range(52, 100)]);
   for (const day of range(101, 160)) await staging.save(day);
-  assert.deepEqual(await staging.storedDays(), [90, ...range(119, 160)]);
+  assert.deepEqual(await staging.storedDays(), [60, 91, ...range(119, 160)]);
 });
 
 test("a second storage expires its monthly backups, although the first has long deleted their lines", async () => {
@@ -108,7 +108,7 @@ test("a second storage expires its monthly backups, although the first has long 
     const copy = await second.bucket.save(staging.writer, day * daySeconds);
     await staging.prune(second.bucket, copy, { keepMonthly: 3 });
   }
-  assert.deepEqual(await staging.storedDays(second), [59, 90, ...range(93, 100)]);
+  assert.deepEqual(await staging.storedDays(second), [30, 60, ...range(91, 100)]);
 });
 
 test("the backups that 0.15 has piled up expire, although each of its records names only 16 lines", async () => {

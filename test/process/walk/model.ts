@@ -19,8 +19,11 @@ interface Life {
 const lastOf = ({ backups }: Life): Backup => backups.at(-1)!;
 const rootOf = (birth: Birth): Birth => (birth.source ? rootOf(birth.source.birth) : birth);
 
-const newestOfDays = (backups: readonly Backup[]): Backup[] =>
-  [...new Map(backups.map((it) => [it.day, it])).values()].slice(-keptDays);
+/** The first backup of each of the last days, and the two newest. */
+const keptByDays = (backups: readonly Backup[]): Backup[] => [
+  ...[...Map.groupBy(backups, ({ day }) => day).values()].slice(-keptDays).map((it) => it[0]!),
+  ...backups.slice(-2),
+];
 
 export class Model {
   /** Oldest first. */
@@ -184,7 +187,7 @@ export class Model {
       forks.some(({ backups }) => it.key < backups[0]!.key);
     return [
       ...this.#stored.filter((it) => !own.includes(it)),
-      ...newestOfDays(own),
+      ...keptByDays(own),
       ...own.filter(
         (it) => isLastThere(it) && day - Math.max(it.day, this.#firstDayOfWeek(it)) < graceDays,
       ),
@@ -216,6 +219,6 @@ export class Model {
           (this.#lifeOf(it) === parent && (it !== lastOf(parent) || provenDays > graceDays)),
       )
       .filter((it) => it.machine === machine && it.machine === this.lastOfLife(it).machine);
-    return ruled.filter((it) => !newestOfDays(ruled).includes(it));
+    return ruled.filter((it) => !keptByDays(ruled).includes(it));
   }
 }

@@ -5,6 +5,7 @@
  * that it was restored from (docs/concepts.md#lineages). Retention goes by both.
  */
 import { inHours } from "../../../lib/text/duration.ts";
+import { slipInAge } from "../../../lib/text/typing-slips.ts";
 import {
   type BackupPodParams,
   backupPod,
@@ -208,13 +209,16 @@ export function mayDelete(spec: V1JobSpec | undefined, uri: string): boolean {
 export const isBeingRestored = (cluster: string, inUse: readonly string[] = []): boolean =>
   inUse.some((key) => key.startsWith(`${cluster}/`));
 
-/** Retention is off during a restore. Older images have no other way to protect one backup. */
+/**
+ * Retention is off during a restore, because older images have no other way to protect one backup.
+ * It is also off if maxAge may mean months. The other rules alone would delete what that is to keep.
+ */
 export function retentionArgs(
   retention: BackupRetention | undefined,
   cluster: string,
   inUse?: readonly string[],
 ): string[] {
-  if (isBeingRestored(cluster, inUse)) return [];
+  if (isBeingRestored(cluster, inUse) || slipInAge(retention?.maxAge ?? "")) return [];
   const { keepLast, maxAge, keepDaily, keepWeekly, keepMonthly } = retention ?? {};
   return Object.entries({
     "keep-last": keepLast,

@@ -7,6 +7,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
+import { slipInAge } from "../../../lib/text/typing-slips.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
   advise,
@@ -255,8 +256,18 @@ function sideNotes(
   return [
     isDamaged && `${last.metadata.name} does not count, because a check found damage`,
     last?.status?.warning,
+    ...doubtfulAgeLines(observed),
     ...droppedFieldsLines(observed),
   ];
+}
+
+/** The Jobs get no rules then (`retentionArgs`), so they cannot say why. */
+function doubtfulAgeLines({ schedule: { spec } }: ObservedSchedule): MessageLine[] {
+  const rules = { "spec.retention": spec.retention, "spec.copy.retention": spec.copy?.retention };
+  return Object.entries(rules).map(([field, retention]) => {
+    const slip = slipInAge(retention?.maxAge ?? "");
+    return slip && `No backup is deleted by ${field}, because its maxAge ${slip}`;
+  });
 }
 
 /** A backup counts for a schedule only if its Job is made from the CronJob. */

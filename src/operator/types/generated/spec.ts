@@ -148,9 +148,15 @@ export interface EtcdBackupSpec {
 export interface BackupRetention {
   /** Keeps this many of the newest backups. */
   readonly keepLast?: number;
-  /** Keeps every backup younger than this duration, such as 30d, 4w or 36h. */
+  /**
+   * Keeps every backup younger than this duration, such as 30d, 4w or 36h. With 1m to 24m, which
+   * may mean months, no backup is deleted.
+   */
   readonly maxAge?: string;
-  /** Keeps the newest backup of each of this many days that have one. Days are in UTC. */
+  /**
+   * Keeps the first verified backup of each of this many days that have one, and the two newest
+   * backups. Days are in UTC.
+   */
   readonly keepDaily?: number;
   /** Like keepDaily, for weeks from Monday. */
   readonly keepWeekly?: number;

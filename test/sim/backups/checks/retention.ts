@@ -107,20 +107,31 @@ export function checkLogDeletion(scene: Scene, record: StoredRecord, by: Program
     fail(`although ${life} has stored into it at ${timeText(lastMs)}`);
 }
 
-/** Whether it is the last verified backup of one of the last weeks, even if all later saves count. */
+/** Whether it is the first verified backup of one of the last weeks, even if all other saves count. */
 function isOfLastWeeks({ ledger, swarm, clocks }: Scene, backup: StoredBackup): boolean {
-  const later = ledger.backups.filter(
-    (it) =>
-      it.name === backup.name && it !== backup && it.image.takenMs >= backup.image.takenMs - 15_000,
+  const { takenMs } = backup.image;
+  const week = weekOf(takenMs);
+  const others = ledger.backups.filter(
+    (it) => it.name === backup.name && it !== backup && isSaved(it),
   );
-  const weeks = new Set(later.filter(isSaved).map(({ image }) => weekOf(image.takenMs)));
+  const laterWeeks = new Set(
+    others.map(({ image }) => weekOf(image.takenMs)).filter((it) => it > week),
+  );
+  // A Job reads its clock just before its snapshot begins, so its backup may count for the week before.
+  const mayBeFirst = ({ image, goneMs }: StoredBackup): boolean =>
+    goneMs === undefined && weekOf(image.takenMs) >= week && image.takenMs <= takenMs + 15_000;
   return (
     backup.manifest?.verified !== undefined &&
     clocks.faults.length === 0 &&
-    weeks.size < swarm.keepWeekly &&
-    !weeks.has(weekOf(backup.image.takenMs))
+    weekOf(takenMs - 15_000) === week &&
+    laterWeeks.size < swarm.keepWeekly &&
+    !others.some(mayBeFirst)
   );
 }
+
+/** How many of the newest backups the rules keep. */
+const newestKept = ({ keepLast, keepWeekly }: Scene["swarm"]): number =>
+  Math.max(keepLast, keepWeekly > 0 ? 2 : 0);
 
 /** The rules go by true ages, whatever the clock of the Job that deletes. */
 export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): void {
@@ -149,7 +160,7 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
   const stepMs = Math.max(swarm.maxAgeMs / 4, 60_000, ...pauses);
   const slackMs = backup.storedMs - backup.by.startMs + clocks.hasteMs(stepMs);
   const isYoung = world.nowMs - takenMs < swarm.maxAgeMs - slackMs;
-  const isAmongLast = newer.length <= swarm.keepLast && clocks.faults.length === 0;
+  const isAmongLast = newer.length <= newestKept(swarm) && clocks.faults.length === 0;
   if (!isYoung && !isAmongLast && !isOfLastWeeks(scene, backup)) return;
   world.fail(
     "retention keeps what its rules say",
@@ -163,10 +174,10 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   // What a wrong clock has dated ahead may stay until that time has passed.
   if (clocks.faults.some(({ isBlind, errorMs }) => isBlind && errorMs > 0)) return;
   const left = ledger.backups.filter((it) => it.life === life && it.manifest && !it.goneMs);
-  const keptMs = Math.max(swarm.maxAgeMs, swarm.keepLast * swarm.saveEveryMs, swarm.windowMs);
+  const keptMs = Math.max(swarm.maxAgeMs, newestKept(swarm) * swarm.saveEveryMs, swarm.windowMs);
   const limitMs = world.nowMs - Math.max(calmMs, 2 * keptMs);
   const intact = left.filter(({ harmedMs }) => harmedMs === undefined);
-  const last = intact.filter(isScheduled).slice(-swarm.keepLast);
+  const last = intact.filter(isScheduled).slice(-newestKept(swarm));
   // A backup counts as no older than the one before it.
   const isDated = (backup: StoredBackup): boolean =>
     [
@@ -279,7 +290,7 @@ function outdatedObject(scene: Scene, life: Life, calmMs: number) {
   const last = ledger
     .intactBackups(life.owner.name, world.nowMs)
     .filter((it) => chain.includes(it.life) && isScheduled(it))
-    .slice(-(swarm.keepLast + inGrace.length));
+    .slice(-(newestKept(swarm) + inGrace.length));
   const isKept = (backup: StoredBackup): boolean =>
     last.includes(backup) ||
     inGrace.includes(backup.life) ||
