@@ -1,7 +1,7 @@
 // `quoin server`, also named `etcd`: runs one member. It parses the flags, connects the modules and
 // handles signals.
 
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { Metrics, Pprof, type Spans } from "../api/index.ts";
 import { type MemberUrl, minClusterVersion, serverVersion } from "../core/membership/index.ts";
@@ -294,6 +294,7 @@ class ServerProcess {
         this.#folders.hold();
         this.#folders.lockLog();
       },
+      newLabelKey: randomBytes(16).toString("hex"),
       sha1: (bytes) => createHash("sha1").update(bytes).digest(),
       crc32c,
       createTransport: (ids, handler) =>

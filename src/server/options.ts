@@ -143,6 +143,8 @@ export interface MemberPorts {
   readonly askPeer: AskPeer;
   /** Shared with the metrics page, if there is one. */
   readonly measures?: Measures;
+  /** A random secret, for a cluster that has no label key. A member without a metrics page needs none. */
+  readonly newLabelKey?: string;
   readonly walObserver?: { synced(seconds: number, bytes: number): void };
   /** Size of a WAL segment. Default: etcd's 64 MB. Small disks use less. */
   readonly walSegmentBytes?: number | undefined;

@@ -504,6 +504,7 @@ function createPublisher(parts: LogParts, proposals: Proposals, leadership: Lead
     cluster: parts.state.cluster,
     meta: () => parts.state.backend.meta,
     newId: idOf(parts.pending.seed),
+    newLabelKey: parts.ports.newLabelKey,
     hasLeader: () => leadership.leader !== noMember,
     clock,
     logger,

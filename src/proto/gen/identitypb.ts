@@ -8,6 +8,7 @@ export interface Identity {
   isLate: boolean;
   index: number;
   isForced: boolean;
+  labelKey: string;
 }
 
 const zeroIdentity = (): Identity => ({
@@ -17,6 +18,7 @@ const zeroIdentity = (): Identity => ({
   isLate: false,
   index: 0,
   isForced: false,
+  labelKey: "",
 });
 
 export const newIdentity = (p?: Partial<Identity>): Identity =>
@@ -30,6 +32,7 @@ export function sizeIdentity(m: Identity): number {
   if (m.isLate) n += 1 + 1;
   if (m.index !== 0) n += 1 + sizeCounter(m.index);
   if (m.isForced) n += 1 + 1;
+  if (m.labelKey !== "") n += 1 + sizeText(m.labelKey);
   return n;
 }
 
@@ -40,6 +43,7 @@ export function writeIdentity(m: Identity, w: Writer): void {
   if (m.isLate) { w.u32(32); w.bool(m.isLate); }
   if (m.index !== 0) { w.u32(40); w.counter(m.index); }
   if (m.isForced) { w.u32(48); w.bool(m.isForced); }
+  if (m.labelKey !== "") { w.u32(58); w.text(m.labelKey); }
 }
 
 export function encodeIdentity(m: Identity): Uint8Array {
@@ -69,6 +73,9 @@ export function readIdentity(r: Reader, m: Identity = zeroIdentity()): Identity 
         break;
       case 48:
         m.isForced = r.bool();
+        break;
+      case 58:
+        m.labelKey = r.text();
         break;
       default:
         r.skip(tag);

@@ -36,8 +36,21 @@ export function proposedIdentity(
   return quoinpb.newIdentity({ ...own, id: newId, isLate: true, index });
 }
 
+/** Gives the record this label key, unless it has one. */
+export const withLabelKey = (record: Identity, labelKey = ""): Identity =>
+  record.labelKey === "" && labelKey !== "" ? { ...record, labelKey } : record;
+
 /** The record after an entry with this proposal. */
 export function nextIdentity(
+  own: Identity | undefined,
+  proposal: Identity,
+  before: Place,
+): Identity | undefined {
+  const record = winningRecord(own, proposal, before);
+  return record && withLabelKey(record, own?.labelKey);
+}
+
+function winningRecord(
   own: Identity | undefined,
   proposal: Identity,
   before: Place,

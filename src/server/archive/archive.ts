@@ -165,6 +165,7 @@ export class Archive {
     }
     if (refusal === "LogDiffers") throw new EtcdError(refusal);
     const known = await this.#log.position(appliedIndex);
+    const { identity } = state.backend.meta;
     return {
       applied: known ?? { index: appliedIndex, term: appliedTerm, checksum: 0, prior: 0 },
       wasHeld,
@@ -173,7 +174,8 @@ export class Archive {
       ancestry: {
         held: this.holds.histories,
         past: [...this.holds.past],
-        identity: state.backend.meta.identity,
+        // The label key is a secret, and must not reach a manifest.
+        identity: identity && { ...identity, labelKey: "" },
       },
       wallMs: clock.wallMs(),
       timedAfter: this.#times?.firstIndex ?? applier.appliedIndex,

@@ -8,7 +8,7 @@ import { hexId, type MemberId } from "../../core/types.ts";
 import type { Clock, Faults, Logger } from "../../ports/index.ts";
 import { type EtcdError, type quoinpb, rpcpb } from "../../proto/index.ts";
 import type { BackendMeta } from "../../storage/backend/index.ts";
-import { hasServed, proposedIdentity } from "../apply/identity.ts";
+import { hasServed, proposedIdentity, withLabelKey } from "../apply/identity.ts";
 import type { MemberOptions } from "../options.ts";
 
 /**
@@ -25,6 +25,8 @@ interface PublisherOptions {
   readonly meta: () => Pick<BackendMeta, "appliedIndex" | "identity">;
   /** The ID to propose if the data has none. */
   readonly newId: string;
+  /** The label key to propose if the data has none. */
+  readonly newLabelKey?: string | undefined;
   readonly hasLeader: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -105,11 +107,11 @@ export class Publisher {
   }
 
   #identityToPropose(): quoinpb.Identity {
-    const { meta, newId, cluster, options } = this.#deps;
+    const { meta, newId, newLabelKey, cluster, options } = this.#deps;
     const { identity, appliedIndex: index } = meta();
     const proposal = proposedIdentity(identity, newId, { index, hasServed: hasServed(cluster) });
     return {
-      ...proposal,
+      ...withLabelKey(proposal, newLabelKey),
       isForced: options.forceNewCluster === true && proposal.parentRevision > 0,
     };
   }
@@ -119,10 +121,12 @@ export class Publisher {
    * applied.
    */
   #needsAnotherProposal(): boolean {
-    const { meta, cluster, options } = this.#deps;
+    const { meta, cluster, options, newLabelKey } = this.#deps;
     const { identity } = meta();
     // The proposal was for a new cluster, but etcd or an older release had published before.
     if (!identity?.id) return true;
+    // The proposal of an older release has won.
+    if (newLabelKey !== undefined && identity.labelKey === "") return true;
     // The next forced start of a lone member would take the flag as left set, and keep the ID.
     return identity.isForced && !options.forceNewCluster && cluster.members().length === 1;
   }

@@ -22,6 +22,7 @@ import {
   snapshotStatus,
   swapEngineDir,
 } from "../../storage/snapshot/index.ts";
+import { withLabelKey } from "../apply/identity.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { correctionsFrom } from "./older-etcd.ts";
 
@@ -290,9 +291,12 @@ export async function openReceived(
   if (hit !== undefined) await hit;
   await swapEngineDir(p.disk, snapDir, at);
   const backend = await openBackend(o, p, dir);
-  // etcd and older releases send no record of the ID, or an outdated one.
-  if (identity && identity.index > (backend.meta.identity?.index ?? -1)) {
-    backend.setMeta({ identity });
+  // etcd and older releases send no record of the ID, an outdated one, or one without a label key.
+  const sent = backend.meta.identity;
+  const isSentNewer = sent !== undefined && sent.index >= (identity?.index ?? 0);
+  const kept = isSentNewer ? withLabelKey(sent, identity?.labelKey) : identity;
+  if (kept !== sent) {
+    backend.setMeta({ identity: kept });
     backend.commit();
   }
   hit = p.faults.hit("applyAfterOpenSnapshot");

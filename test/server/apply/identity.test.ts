@@ -4,7 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../rigs/fast-check.ts";
 import { quoinpb } from "../../../src/proto/index.ts";
-import { nextIdentity, proposedIdentity } from "../../../src/server/apply/identity.ts";
+import {
+  nextIdentity,
+  proposedIdentity,
+  withLabelKey,
+} from "../../../src/server/apply/identity.ts";
 import { childOf } from "../../../src/storage/backend/index.ts";
 
 type Identity = quoinpb.Identity | undefined;
@@ -23,11 +27,16 @@ class Model {
   readonly #inFlight: { readonly by: Run; readonly claim: Identity }[] = [];
   /** The ID that ready members have shown at each index. */
   readonly shown = new Map<number, string>();
+  /** The same for the label key. */
+  readonly shownKeys = new Map<number, string>();
+  /** An old member takes part in the agreement on the ID, but drops the label key. */
+  readonly #oldKnowsId: boolean;
   /** IDs are numbered. From this entry on, all lower ones are retired. */
   #forced = { index: 0, id: 0 };
   #ids = 0;
 
-  constructor(areOld: readonly boolean[]) {
+  constructor(areOld: readonly boolean[], oldKnowsId: boolean) {
+    this.#oldKnowsId = oldKnowsId;
     this.runs = areOld.map((isOld) => ({ isOld, index: 0, record: undefined, isReady: false }));
   }
 
@@ -36,7 +45,9 @@ class Model {
       ...by,
       hasServed: by.index > 0,
     });
-    if (!by.isReady) this.#inFlight.push({ by, claim: by.isOld ? undefined : claim });
+    const ofOld = this.#oldKnowsId ? { ...claim, labelKey: "" } : undefined;
+    const ofNew = withLabelKey(claim, `key ${this.#ids}`);
+    if (!by.isReady) this.#inFlight.push({ by, claim: by.isOld ? ofOld : ofNew });
   }
 
   commit(choice: number): void {
@@ -47,13 +58,19 @@ class Model {
     for (const { by, claim } of this.#log.slice(run.index, run.index + most)) {
       const before = { index: run.index, revision: 1, hasServed: run.index++ > 0 };
       if (claim && !run.isOld) run.record = nextIdentity(run.record, claim, before);
-      const id = run.record?.id;
-      if (run.isOld || !id) continue;
+      if (claim && run.isOld && this.#oldKnowsId) {
+        const record = nextIdentity(run.record, claim, before);
+        run.record = record && { ...record, labelKey: "" };
+      }
+      const { id, labelKey } = run.record ?? {};
+      if (run.isOld || !id || !labelKey) continue;
       run.isReady ||= by === run;
       if (!run.isReady) continue;
       assert.equal(id, this.shown.get(run.index) ?? id, `members disagree at ${run.index}`);
       assert.ok(run.index < this.#forced.index || Number(id) >= this.#forced.id, "an ID is back");
       this.shown.set(run.index, id);
+      assert.equal(labelKey, this.shownKeys.get(run.index) ?? labelKey, "the label keys differ");
+      this.shownKeys.set(run.index, labelKey);
     }
   }
 
@@ -73,15 +90,15 @@ class Model {
 
 function check(
   rare: readonly string[],
-  hasOld: boolean,
+  old: "none" | "withoutId" | "withoutKey",
   atEnd?: (model: Model) => void,
 ): Promise<void> {
   const usual = ["publish", "commit", "apply"];
   const kinds = fc.constantFrom(...usual, ...usual, ...usual, "restart", "join", ...rare);
-  const isOld = hasOld ? fc.boolean() : fc.constant(false);
+  const isOld = old === "none" ? fc.constant(false) : fc.boolean();
   const steps = fc.array(fc.tuple(kinds, fc.nat(2), fc.nat(5), isOld), { minLength: 100 });
   const property = fc.property(fc.tuple(isOld, isOld, isOld), steps, (areOld, steps) => {
-    const model = new Model(areOld);
+    const model = new Model(areOld, old === "withoutKey");
     for (const [kind, i, n, isOld] of steps) {
       const run = model.runs[i]!;
       if (kind === "publish") model.publish(run);
@@ -104,15 +121,19 @@ function check(
   return fc.assert(property, { numRuns: 300 });
 }
 
-test("new members never change the ID", () =>
-  check([], false, ({ shown, runs }) => {
+test("new members never change the ID or the label key", () =>
+  check([], "none", ({ shown, shownKeys, runs }) => {
+    assert.equal(new Set(shownKeys.values()).size, 1);
     assert.equal(new Set(shown.values()).size, 1);
     assert.ok(runs.every(({ record }) => !record?.isLate));
   }));
 
-test("ready members agree through upgrades and downgrades", () => check([], true));
+test("ready members agree through upgrades and downgrades", () => check([], "withoutId"));
 
-test("no member brings back the ID from before a forced start", () => check(["force"], false));
+test("ready members agree beside a release that drops the label key", () =>
+  check([], "withoutKey"));
+
+test("no member brings back the ID from before a forced start", () => check(["force"], "none"));
 
 test("a late ID keeps the parents, of which there are at most 16", () => {
   let own = quoinpb.newIdentity({ id: "0" });

@@ -10,7 +10,7 @@ import { TestCluster } from "../cluster.ts";
 import { memberOptions, memberPorts, put, tempDir } from "../rig.ts";
 
 /** A publisher whose proposals and timers the test answers and fires. */
-function newPublisher(hasLeader = () => true) {
+function newPublisher(hasLeader = () => true, newLabelKey?: string) {
   const proposed: ((error: EtcdError | undefined) => void)[] = [];
   const timers: { readonly ms: number; readonly f: () => void; isOver: boolean }[] = [];
   const { clock, logger, faults } = memberPorts();
@@ -25,6 +25,7 @@ function newPublisher(hasLeader = () => true) {
     options: memberOptions("none"),
     meta: () => ({ appliedIndex: index(9), identity }),
     newId: "new",
+    newLabelKey,
     clock: {
       ...clock,
       after: (ms, f) => {
@@ -111,6 +112,16 @@ test("a lone member is ready only once its record says that this start was not f
     identity.isForced = isForced;
     proposed.shift()!(undefined);
     assert.equal(publisher.isReady, !isForced);
+  }
+});
+
+test("a member publishes again until the data has a label key", () => {
+  const { publisher, proposed, identity } = newPublisher(() => true, "new");
+  for (const labelKey of ["", "agreed"]) {
+    publisher.publish();
+    identity.labelKey = labelKey;
+    proposed.shift()!(undefined);
+    assert.equal(publisher.isReady, labelKey !== "");
   }
 });
 

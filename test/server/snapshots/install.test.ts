@@ -311,6 +311,17 @@ test("a member keeps its ID if the snapshot has an older record", async () => {
   assert.equal(source.id, "newer");
 });
 
+test("a member keeps its label key if the snapshot has none", async () => {
+  await using dir = await tempDir();
+  await using cluster = new TestCluster(dir.path, settings);
+  const { behind, back } = await withOneBehind(cluster);
+  const identity = { ...behind.state.backend.meta.identity!, labelKey: "own" };
+  behind.state.backend.setMeta({ identity });
+  back();
+  await until("the last put", async () => (await get(behind, "k0", true)) === "v59");
+  assert.equal(behind.state.backend.meta.identity?.labelKey, "own");
+});
+
 test("an install leaves the files of another transfer alone", async () => {
   await using dir = await tempDir();
   await using cluster = new TestCluster(dir.path, settings);
