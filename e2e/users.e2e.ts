@@ -164,6 +164,8 @@ test(
     const top = await plugin("top", "vault", "--span=15m", "--client=shop", "--by=prefix");
     assert.match(top, /^Rates over .* on vault-\S+, vault-\S+, vault-\S+$/m);
     assert.match(top, / \/shop\/ +shop$/m);
+    const byClient = await plugin("top", "vault", "--span=15m", "--client=shop");
+    assert.match(byClient, / user-[0-9a-f]{12} +shop$/m);
     await plugin("cap", "set", "vault", "shop", "--requests=100");
     assert.match(await plugin("cap", "list", "vault"), /^100 .* enforced +shop$/m);
     await plugin("cap", "remove", "vault", "shop");

@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: The prefix {{ $labels.prefix }} of {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} fills {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.
-          description: At 100 % writes that add to this prefix are refused, unless the quota only reports. Other prefixes are not affected.
+          description: At 100 % writes that add to this prefix are refused, unless the quota only reports. Other prefixes are not affected. With authentication, this alert has an opaque label in place of the prefix. The command quota list shows the prefix of each label.
           runbook_url: docs/runbooks/prefix-near-quota.md
       - alert: QuoinMemoryNearLimit
         expr: quoin_state_memory_bytes / (quoin_state_memory_budget_bytes > 0) > 0.8

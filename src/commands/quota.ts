@@ -58,6 +58,7 @@ const set: LimitsCommand = {
 const list: LimitsCommand = {
   use: "list",
   short: "Show the quotas and their usage, the fullest first",
+  about: "With authentication, LABEL is the prefix's opaque label in the metrics and alerts.",
   examples: [
     ["Show the quotas", ""],
     ["Print them for a script", "-o json"],
@@ -200,12 +201,18 @@ const callList = (context: LimitsContext, withUsage: boolean): Promise<QuotaList
 interface QuotaRow {
   readonly rule: quotapb.Rule;
   readonly tenant?: quotapb.Tenant;
+  /** The tenant's opaque label in the metrics, unless they show names. */
+  readonly label?: string | undefined;
 }
 
-function rowsOf({ rules, tenants }: QuotaListing): QuotaRow[] {
+function rowsOf({ rules, tenants, labels }: QuotaListing): QuotaRow[] {
   const shown = new Set(tenants.map(({ rule }) => rule));
   return [
-    ...tenants.map((tenant) => ({ rule: rules[tenant.rule] as quotapb.Rule, tenant })),
+    ...tenants.map((tenant, i) => ({
+      rule: rules[tenant.rule] as quotapb.Rule,
+      tenant,
+      label: labels[i],
+    })),
     ...rules.filter((rule, i) => rule.eachChild || !shown.has(i)).map((rule) => ({ rule })),
   ];
 }
@@ -215,10 +222,11 @@ const fullness = ({ rule, tenant }: QuotaRow): number =>
     ? Math.max(rule.bytes && tenant.bytes / rule.bytes, rule.keys && tenant.keys / rule.keys)
     : 0;
 
-function recordOf({ rule, tenant }: QuotaRow): object {
+function recordOf({ rule, tenant, label }: QuotaRow): object {
   return {
     ...bytesField("prefix", (tenant ?? rule).prefix),
     ...(rule.eachChild && (tenant ? bytesField("childOf", rule.prefix) : { eachChild: true })),
+    ...(label && { label }),
     ...(tenant && { usedBytes: tenant.bytes, usedKeys: tenant.keys }),
     ...(rule.bytes && { limitBytes: rule.bytes }),
     ...(rule.keys && { limitKeys: rule.keys }),
@@ -231,8 +239,9 @@ function print(rows: readonly QuotaRow[], { out, isJson }: LimitsContext): void 
     for (const row of rows) out.text(`${jsonLine(recordOf(row))}\n`);
     return;
   }
+  const hasLabels = rows.some(({ label }) => label !== undefined);
   const cells = rows.map((row) => {
-    const { rule, tenant } = row;
+    const { rule, tenant, label } = row;
     return [
       tenant ? `${Math.floor(100 * fullness(row))}%` : "",
       tenant ? binarySize(tenant.bytes) : "",
@@ -240,9 +249,19 @@ function print(rows: readonly QuotaRow[], { out, isJson }: LimitsContext): void 
       tenant?.keys ?? "",
       rule.keys || "",
       rule.reportOnly ? "report-only" : "enforced",
+      ...(hasLabels ? [label] : []),
       tenant ? shownKey(tenant.prefix) : shownName(rule),
     ];
   });
-  const head = ["FULL", "BYTES", "MAX-BYTES", "KEYS", "MAX-KEYS", "MODE", "PREFIX"];
+  const head = [
+    "FULL",
+    "BYTES",
+    "MAX-BYTES",
+    "KEYS",
+    "MAX-KEYS",
+    "MODE",
+    ...(hasLabels ? ["LABEL"] : []),
+    "PREFIX",
+  ];
   out.text(rows.length === 0 ? "No prefix has a quota.\n" : table(head, cells));
 }

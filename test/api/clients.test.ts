@@ -59,9 +59,9 @@ test("requests, keys, growth, leases and watchers are counted by connection and 
   );
 });
 
-test("with authentication, requests count for their user, and the metrics name it", async () => {
+test("with authentication, requests count for their user", async () => {
   await using stack = new AsyncDisposableStack();
-  const { member, served, connect } = await serve(stack);
+  const { member, connect } = await serve(stack);
   const admin = connect();
   for (const name of ["root", "ann"]) {
     await admin.auth.userAdd(name, "p");
@@ -71,8 +71,6 @@ test("with authentication, requests count for their user, and the metrics name i
   const ann = connect({ name: "ann", password: "p" });
   for (let i = 0; i < 5; i++) await ann.kv.put("a/b", "v");
   assert.equal(reportOf(member).clients.find(({ user }) => user === "ann")?.requests, 5);
-  const page = await (await fetch(`${served.http}/metrics`)).text();
-  assert.match(page, /^quoin_top_client_growth_bytes_per_second\{client="ann"\} (?!0$)/m);
   await assert.rejects(new ClientsClient(connect()).caps(), /user name is empty/);
 });
 

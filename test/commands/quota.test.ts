@@ -21,7 +21,7 @@ async function said(line: string, rules: Rule[] = [], failures: unknown[] = []):
   const call = async () => {
     const failure = failures.shift();
     if (failure) throw failure;
-    return { isOn: true, rules, tenants: [], tenantCount: 0 };
+    return { isOn: true, rules, tenants: [], tenantCount: 0, labels: [] };
   };
   let text = "";
   const context = {

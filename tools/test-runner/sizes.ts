@@ -24,7 +24,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   // Slow unit tests.
   ["test/server/replay/kills.test.ts", "all"],
   ["test/api/{archive,digest-page,gateway-bounds,handover,lost-login}.test.ts", "ci"],
-  ["test/api/waiting-reads.test.ts", "ci"],
+  ["test/api/{metric-labels,waiting-reads}.test.ts", "ci"],
   ["test/api/{callers/abandon,callers/depth,tenants/space-throttle}.test.ts", "ci"],
   ["test/backup/{archive/expiry,archive/segments,damage-model,download,long-log}.test.ts", "ci"],
   ["test/core/mvcc/{in-turns,key-tree,key-tree.oracle,watch-catch-up}.test.ts", "ci"],

@@ -32,7 +32,7 @@
       labels: {severity: warning}
       annotations:
         summary: The data of {{ $labels.namespace }}/{{ $labels.pod }} fills {{ $value | humanizePercentage }} of its quota.
-        description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients shows who writes. So does kubectl quoin top --sort=growth.
+        description: At 100 % the cluster rejects writes until space is freed. The dashboard's row Top clients shows who writes. So does kubectl quoin top --sort=growth, which also shows the user behind an opaque label.
         runbook: database-near-quota.md
     - alert: QuoinPrefixNearQuota
       # Every member reports the same prefixes.
@@ -41,7 +41,7 @@
       labels: {severity: warning}
       annotations:
         summary: The prefix {{ $labels.prefix }} of {{ $labels.namespace }}/{{ $labels.quoin_dev_cluster }} fills {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.
-        description: At 100 % writes that add to this prefix are refused, unless the quota only reports. Other prefixes are not affected.
+        description: At 100 % writes that add to this prefix are refused, unless the quota only reports. Other prefixes are not affected. With authentication, this alert has an opaque label in place of the prefix. The command quota list shows the prefix of each label. Run it as kubectl quoin quota list.
         runbook: prefix-near-quota.md
     - alert: QuoinMemoryNearLimit
       # The budget is 0 for a member without a memory limit.

@@ -2,6 +2,7 @@
 import type { Registry } from "prom-client";
 import { add, type Figures, hostOf, loadOf, newRow, type Row } from "../../core/usage/index.ts";
 import type { Member } from "../../server/index.ts";
+import { opaqueLabel, showsNames } from "../metric-labels.ts";
 import { addReadings, type Labels } from "./page-metrics.ts";
 
 /** So many clients have series. The rest are summed up under the label "(others)". */
@@ -28,13 +29,18 @@ interface TopClients {
 }
 
 /** A client is a user, or else a host. */
-function topClients({ clients }: Member): TopClients {
-  const report = clients.report(spanMs);
+function clientLabel(member: Member, { user, address }: Row): string {
+  if (user === "") return hostOf(address);
+  return showsNames(member) ? user : (opaqueLabel(member, "user", user) ?? "(others)");
+}
+
+function topClients(member: Member): TopClients {
+  const report = member.clients.report(spanMs);
   const seconds = Math.max(1, report.coveredMs / 1000);
   const others = newRow({ user: "", address: "", prefix: "", others: true });
   const sums = new Map<string, Row>();
   for (const row of report.clients) {
-    const client = row.user || hostOf(row.address);
+    const client = clientLabel(member, row);
     const sum = row.others || client === "(others)" ? others : (sums.get(client) ?? newRow(row));
     if (sum !== others) sums.set(client, sum);
     add(sum, row);

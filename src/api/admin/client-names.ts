@@ -119,11 +119,12 @@ const unused = (): NameUse => ({
 
 /**
  * The page /quoin/auth, from this member's own state. While authentication is on, only a user with
- * the role root gets the names.
+ * the role root gets the names. A member that is not published may not know yet that it is on.
  */
 export function authJson(member: Member, names: ClientNames, username = ""): string {
   const { store } = member.state.auth;
   const { enabled, revision } = store;
-  const isRoot = store.checkAdmin({ username, revision }) === undefined;
+  const isKnown = enabled || member.isPublished;
+  const isRoot = isKnown && store.checkAdmin({ username, revision }) === undefined;
   return JSON.stringify({ enabled, revision, ...(isRoot ? { names: names.report() } : {}) });
 }

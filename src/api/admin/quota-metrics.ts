@@ -1,13 +1,24 @@
 /** The metrics of quotas by prefix. */
 import type { Registry } from "prom-client";
+import type { TenantUsage } from "../../core/mvcc/index.ts";
 import { type Member, meteredTenantsMax } from "../../server/index.ts";
+import { opaqueLabel, showsNames } from "../metric-labels.ts";
 import { addReadings } from "./page-metrics.ts";
 
 const resources = ["bytes", "keys"] as const;
 
 /** Two prefixes never get the same label, and a label is ASCII. */
-const labelOf = (prefix: string): string =>
+const escaped = (prefix: string): string =>
   prefix.replace(/[^ -$&-~]/g, (it) => `%${it.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+function labelledTenants(member: Member | undefined): (readonly [string, TenantUsage])[] {
+  if (member === undefined) return [];
+  return member.quotas.fullest.flatMap((tenant) => {
+    const { prefix } = tenant;
+    const label = showsNames(member) ? escaped(prefix) : opaqueLabel(member, "prefix", prefix);
+    return label === undefined ? [] : [[label, tenant] as const];
+  });
+}
 
 export function addQuotaMetrics(registry: Registry, member: () => Member | undefined): void {
   for (const [name, what, isLimit] of [
@@ -16,8 +27,7 @@ export function addQuotaMetrics(registry: Registry, member: () => Member | undef
   ] as const) {
     const help = `${what}, for the ${meteredTenantsMax} fullest prefixes with a quota.`;
     addReadings(registry, "gauge", name, help, () =>
-      (member()?.quotas.fullest ?? []).flatMap((tenant) => {
-        const prefix = labelOf(tenant.prefix);
+      labelledTenants(member()).flatMap(([prefix, tenant]) => {
         const figures = isLimit ? tenant.rule : tenant;
         const limited = resources.filter((resource) => tenant.rule[resource] > 0);
         return limited.map((resource) => [{ prefix, resource }, figures[resource]] as const);

@@ -1,9 +1,11 @@
 /** quoinpb.Clients, Quoin's own service: who loads this member, and the caps of users. */
+import { shownName } from "../../core/auth/index.ts";
 import { periodMs, type Row } from "../../core/usage/index.ts";
 import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { usagepb } from "../../proto/index.ts";
 import type { Method } from "../../rpc/index.ts";
-import type { Reply } from "../../server/index.ts";
+import type { Member, Reply } from "../../server/index.ts";
+import { opaqueLabel } from "../metric-labels.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -18,17 +20,28 @@ const usageOf = (row: Row): usagepb.Usage => ({
   busyUs: Math.round(row.busyUs),
 });
 
+/** The labels of the rows' users, and of the stored user that has the label `wanted`. */
+function labelsOf(member: Member, rows: readonly Row[], wanted: string): usagepb.UserLabel[] {
+  const active = new Set(rows.map(({ user }) => user).filter((user) => user !== ""));
+  const stored = wanted === "" ? [] : member.state.auth.store.userNames().map(shownName);
+  return [...active.union(new Set(stored))].flatMap((user) => {
+    const label = opaqueLabel(member, "user", user);
+    return label !== undefined && (active.has(user) || label === wanted) ? [{ user, label }] : [];
+  });
+}
+
 const topMethod = (ctx: ApiContext): Method =>
   unary(
     ctx,
     usagepb.decodeTopRequest,
-    ({ seconds, agoSeconds }, reply) => {
+    ({ seconds, agoSeconds, label }, reply) => {
       const report = ctx.member.clients.report(seconds * 1000 || periodMs, agoSeconds * 1000);
       const response = {
         header: currentHeader(ctx),
         coveredMs: Math.ceil(report.coveredMs),
         clients: report.clients.map(usageOf),
         prefixes: report.prefixes.map(usageOf),
+        labels: labelsOf(ctx.member, report.clients, label),
       };
       reply(undefined, usagepb.encodeTopResponse(response));
     },

@@ -1,6 +1,8 @@
 /** quoinpb.Quotas, Quoin's own service: limits on the bytes and keys of prefixes. */
+import { toLatin1 } from "../../lib/bytes/bytes.ts";
 import { quoinpb, quotapb } from "../../proto/index.ts";
 import type { Method } from "../../rpc/index.ts";
+import { opaqueLabel } from "../metric-labels.ts";
 import { currentHeader, unary } from "./context.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -33,8 +35,12 @@ const listMethod = (ctx: ApiContext): Method =>
       ctx.member.quotas.list(
         withUsage,
         (error, listing) => {
-          const response = listing && { header: currentHeader(ctx), ...listing };
-          reply(error, response && quoinpb.encodeListQuotasResponse(response));
+          if (listing === undefined) return reply(error);
+          const labels = listing.tenants.flatMap(
+            ({ prefix }) => opaqueLabel(ctx.member, "prefix", toLatin1(prefix)) ?? [],
+          );
+          const response = { header: currentHeader(ctx), ...listing, labels };
+          reply(undefined, quoinpb.encodeListQuotasResponse(response));
         },
         call,
       ),

@@ -7,7 +7,7 @@ import { table } from "../../lib/text/table.ts";
 import { shownName } from "../limits/command.ts";
 import { bytesField, jsonLine, printable, shownKey } from "../print/index.ts";
 import type { Rates, TopQuery } from "./rates.ts";
-import type { Findings } from "./survey.ts";
+import { type Findings, labelsByUser } from "./survey.ts";
 
 type TopColumn = readonly [title: string, cellOf: (rates: Rates) => string];
 
@@ -55,7 +55,16 @@ const oneLine = (text: string): string => printable(text).replaceAll("\n", "\\n"
 const clipped = (cell: string): string =>
   cell.length > cellLengthMax ? `${cell.slice(0, cellLengthMax).toWellFormed()}...` : cell;
 
-export function tableText(rows: readonly Rates[], { members }: Findings, query: TopQuery): string {
+/** The column of opaque labels, if the metrics have any. No series stands for a row of `--by=prefix`. */
+function labelColumns(findings: Findings, { by }: TopQuery): TopColumn[] {
+  const labels = labelsByUser(findings);
+  return labels.size === 0 || by === "prefix"
+    ? []
+    : [["LABEL", ({ user }) => labels.get(user) ?? ""]];
+}
+
+export function tableText(rows: readonly Rates[], findings: Findings, query: TopQuery): string {
+  const { members } = findings;
   const coveredMs = Math.max(...members.map(({ usage }) => usage.coveredMs));
   if (coveredMs === 0) return "No member has figures for that time.\n";
   const span = formatMs(Math.round(coveredMs / 1000) * 1000);
@@ -66,7 +75,12 @@ export function tableText(rows: readonly Rates[], { members }: Findings, query: 
     return `${title}\n\nNo requests${query.client && ` of ${shownName(query.client)}`}.\n`;
   }
   const hasCap = rows.some(({ overCap }) => overCap > 0);
-  const columns = [...figureColumns, ...(hasCap ? [overCapColumn] : []), ...nameColumns[query.by]];
+  const columns = [
+    ...figureColumns,
+    ...(hasCap ? [overCapColumn] : []),
+    ...labelColumns(findings, query),
+    ...nameColumns[query.by],
+  ];
   const cells = rows.map((row) => columns.map(([, cellOf]) => clipped(cellOf(row))));
   return `${title}\n\n${table(
     columns.map(([name]) => name),
@@ -91,8 +105,13 @@ export function fitted(
 export function jsonText(rows: readonly Rates[], findings: Findings, { by }: TopQuery): string {
   const { members, missing, listProblem } = findings;
   const covered = members.map(({ name, usage }) => ({ name, seconds: usage.coveredMs / 1000 }));
+  const labels = by === "prefix" ? undefined : labelsByUser(findings);
   const records = [
-    ...rows.map((row) => ({ ...nameRecord(row, by), ...figureRecord(row) })),
+    ...rows.map((row) => ({
+      ...nameRecord(row, by),
+      label: labels?.get(row.user),
+      ...figureRecord(row),
+    })),
     { summary: { members: covered, missing, listProblem } },
   ];
   return records.map((record) => `${jsonLine(record)}\n`).join("");

@@ -24,19 +24,28 @@ export interface Findings {
   readonly listProblem: string | undefined;
 }
 
+/** The opaque label that the metrics have for each user. Empty if they show names. */
+export const labelsByUser = ({ members }: Findings): Map<string, string> =>
+  new Map(members.flatMap(({ usage }) => usage.labels.map(({ user, label }) => [user, label])));
+
+type TopSpan = Omit<usagepb.TopRequest, "label">;
+
 export class Survey {
   readonly #context: LimitsContext;
-  readonly #request: usagepb.TopRequest;
+  readonly #span: TopSpan;
   /** The last list that was read. It leads to the others when the given endpoints stop answering. */
   #list: rpcpb.MemberListResponse | undefined;
 
-  constructor(context: LimitsContext, request: usagepb.TopRequest) {
+  constructor(context: LimitsContext, span: TopSpan) {
     this.#context = context;
-    this.#request = request;
+    this.#span = span;
   }
 
-  /** The given endpoints come first, because behind a port-forward no advertised URL leads anywhere. */
-  async take(): Promise<Findings> {
+  /**
+   * The given endpoints come first, because behind a port-forward no advertised URL leads anywhere.
+   * The members look for the user of `label` among all their users.
+   */
+  async take(label = ""): Promise<Findings> {
     const { client, tunnels } = this.#context;
     const listProblem = await this.#readList();
     const listed = this.#list?.members ?? [];
@@ -49,7 +58,7 @@ export class Survey {
     const ask = async (endpoint: string): Promise<void> => {
       if (asked.has(endpoint)) return;
       asked.add(endpoint);
-      const usage = await this.#top(endpoint).catch(reasonOf);
+      const usage = await this.#top(endpoint, label).catch(reasonOf);
       if (typeof usage === "string") return void failures.set(endpoint, this.#worded(usage));
       const header = usage.header as rpcpb.ResponseHeader;
       clusterId ??= header.clusterId;
@@ -113,10 +122,10 @@ export class Survey {
     }
   }
 
-  async #top(endpoint: string): Promise<usagepb.TopResponse> {
+  async #top(endpoint: string, label: string): Promise<usagepb.TopResponse> {
     const { client, signal } = this.#context;
     await this.#dial(endpoint, signal);
-    return await new ClientsClient(client).top(endpoint, this.#request, { signal });
+    return await new ClientsClient(client).top(endpoint, { ...this.#span, label }, { signal });
   }
 
   /** Fails at once where a call would dial again until its deadline. A slow login is left to the call. */

@@ -4,29 +4,34 @@ import { CommandError, exitCode, type Flags, flag, UsageError } from "../../cli/
 import { parseDuration } from "../../lib/text/duration.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
 import { pause } from "../../ports/index.ts";
-import type { LimitsCommand, LimitsContext } from "../limits/command.ts";
+import { type LimitsCommand, type LimitsContext, shownName } from "../limits/command.ts";
 import { failureText, fitted, jsonText, notesText, tableText } from "./print.ts";
 import { orders, ratesOf, type TopQuery, views } from "./rates.ts";
-import { Survey } from "./survey.ts";
+import { type Findings, Survey } from "./survey.ts";
 
 const keptMs = 15 * 60_000;
 const refreshMs = 2000;
 const clearScreen = "\x1b[H\x1b[2J";
+const opaqueLabel = /^user-[0-9a-f]{12}$/;
 const orderNames = Object.keys(orders) as TopQuery["sort"][];
 
 export const top: LimitsCommand = {
   use: "top",
   short: "Show the clients that load the cluster most",
   about:
-    "It merges all members. A client is a user, or else a host. TIME is the share of one member's main thread. With authentication, it needs the role root.\nOn a terminal it refreshes until Ctrl-C. In a pipe, with JSON or with --ago, it prints once.",
+    "It merges all members. A client is a user, or else a host. TIME is the share of one member's main thread. With authentication, it needs the role root, and LABEL is the user's opaque label in the metrics.\nOn a terminal it refreshes until Ctrl-C. In a pipe, with JSON or with --ago, it prints once.",
   examples: [
     ["Find the heaviest client", ""],
     ["See which keys the user shop works on", "--client=shop --by=prefix"],
+    ["Find the user behind a label of the metrics", "--client=user-3fa9c2d17b04"],
     ["See who filled the quota ten minutes ago", "--sort=growth --span=1m --ago=10m"],
   ],
   flags: [
     flag(`--by=${views.join("|")}`, "what a row stands for", { default: "client" }),
-    flag("--client=NAME", "show only this user, or this host of clients without a user"),
+    flag(
+      "--client=NAME",
+      "show only this user or opaque label, or this host of clients without a user",
+    ),
     flag("--sort=ORDER", `${orderNames.join(", ")}; load weighs the kinds against each other`, {
       default: "load",
       values: orderNames,
@@ -71,14 +76,29 @@ function queryOf(flags: Flags): TopQuery {
   };
 }
 
+/** Finds the user of an opaque label. A user may also have a name of that form. */
+function lookUp(label: string, { members }: Findings): { client: string; note: string } {
+  const known = members.flatMap(({ usage }) => usage.labels);
+  const user = known.find((it) => it.label === label)?.user;
+  if (user !== undefined) {
+    return { client: user, note: `${label} stands for the user ${shownName(user)}.\n` };
+  }
+  const unknown = `No user has the label ${label}. It may be from before a restore or an upgrade.\n`;
+  return { client: label, note: known.some((it) => it.user === label) ? "" : unknown };
+}
+
 /** Fails only if no member answers at first. Later, the members may come back. */
-async function show(query: TopQuery, hasRows: boolean, context: LimitsContext): Promise<void> {
+async function show(asked: TopQuery, hasRows: boolean, context: LimitsContext): Promise<void> {
   const { out, isJson, isTerminal, clock, signal } = context;
-  const seconds = Math.ceil(query.spanMs / 1000);
-  const agoSeconds = Math.floor(query.agoMs / 1000);
+  const seconds = Math.ceil(asked.spanMs / 1000);
+  const agoSeconds = Math.floor(asked.agoMs / 1000);
   const survey = new Survey(context, { seconds, agoSeconds });
-  let findings = await survey.take();
+  const isLabel = opaqueLabel.test(asked.client);
+  let findings = await survey.take(isLabel ? asked.client : "");
   if (findings.members.length === 0) throw new CommandError(exitCode.error, failureText(findings));
+  const { client, note } = isLabel ? lookUp(asked.client, findings) : { ...asked, note: "" };
+  const query = { ...asked, client };
+  const notes = (): string => note + notesText(findings, query);
   const text = (rowsMax: number): string =>
     (isJson ? jsonText : tableText)(
       ratesOf(findings.members, { ...query, rowsMax }),
@@ -87,11 +107,11 @@ async function show(query: TopQuery, hasRows: boolean, context: LimitsContext): 
     );
   if (!isTerminal || isJson || query.agoMs > 0) {
     out.text(text(query.rowsMax));
-    out.error(notesText(findings, query));
+    out.error(notes());
     return;
   }
   const screen = (rowsMax: number): string =>
-    `${findings.members.length > 0 ? text(rowsMax) : "No member answers.\n"}\n${notesText(findings, query)}`;
+    `${findings.members.length > 0 ? text(rowsMax) : "No member answers.\n"}\n${notes()}`;
   while (!signal.aborted) {
     out.text(clearScreen + fitted(screen, query.rowsMax, hasRows ? {} : process.stdout));
     await pause(clock, refreshMs, signal);

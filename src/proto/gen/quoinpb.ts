@@ -779,6 +779,7 @@ export interface ListQuotasResponse {
   rules: quotapb.Rule[];
   tenants: quotapb.Tenant[];
   tenantCount: number;
+  labels: string[];
 }
 
 const zeroListQuotasResponse = (): ListQuotasResponse => ({
@@ -787,6 +788,7 @@ const zeroListQuotasResponse = (): ListQuotasResponse => ({
   rules: [],
   tenants: [],
   tenantCount: 0,
+  labels: [],
 });
 
 export const newListQuotasResponse = (p?: Partial<ListQuotasResponse>): ListQuotasResponse =>
@@ -799,6 +801,7 @@ export function sizeListQuotasResponse(m: ListQuotasResponse): number {
   for (const x of m.rules) n += 1 + sizeNested(quotapb.sizeRule(x));
   for (const x of m.tenants) n += 1 + sizeNested(quotapb.sizeTenant(x));
   if (m.tenantCount !== 0) n += 1 + sizeCounter(m.tenantCount);
+  for (const x of m.labels) n += 1 + sizeText(x);
   return n;
 }
 
@@ -808,6 +811,7 @@ export function writeListQuotasResponse(m: ListQuotasResponse, w: Writer): void 
   for (const x of m.rules) { w.u32(26); w.u32(quotapb.sizeRule(x)); quotapb.writeRule(x, w); }
   for (const x of m.tenants) { w.u32(34); w.u32(quotapb.sizeTenant(x)); quotapb.writeTenant(x, w); }
   if (m.tenantCount !== 0) { w.u32(40); w.counter(m.tenantCount); }
+  for (const x of m.labels) { w.u32(50); w.text(x); }
 }
 
 export function encodeListQuotasResponse(m: ListQuotasResponse): Uint8Array {
@@ -846,6 +850,9 @@ export function readListQuotasResponse(r: Reader, m: ListQuotasResponse = zeroLi
       }
       case 40:
         m.tenantCount = r.unsignedCounter();
+        break;
+      case 50:
+        m.labels.push(r.text());
         break;
       default:
         r.skip(tag);

@@ -120,6 +120,10 @@ export const reflected: INamespace = {
       "is_forced": {
        "type": "bool",
        "id": 6
+      },
+      "label_key": {
+       "type": "string",
+       "id": 7
       }
      }
     },
@@ -399,6 +403,11 @@ export const reflected: INamespace = {
       "tenant_count": {
        "type": "uint64",
        "id": 5
+      },
+      "labels": {
+       "rule": "repeated",
+       "type": "string",
+       "id": 6
       }
      }
     },
@@ -2593,6 +2602,22 @@ export const reflected: INamespace = {
       "ago_seconds": {
        "type": "uint32",
        "id": 2
+      },
+      "label": {
+       "type": "string",
+       "id": 3
+      }
+     }
+    },
+    "UserLabel": {
+     "fields": {
+      "user": {
+       "type": "string",
+       "id": 1
+      },
+      "label": {
+       "type": "string",
+       "id": 2
       }
      }
     },
@@ -2615,6 +2640,11 @@ export const reflected: INamespace = {
        "rule": "repeated",
        "type": "Usage",
        "id": 4
+      },
+      "labels": {
+       "rule": "repeated",
+       "type": "UserLabel",
+       "id": 5
       }
      }
     },

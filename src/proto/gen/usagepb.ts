@@ -134,11 +134,13 @@ export const decodeUsage = (bytes: Uint8Array): Usage => readUsage(new Reader(by
 export interface TopRequest {
   seconds: number;
   agoSeconds: number;
+  label: string;
 }
 
 const zeroTopRequest = (): TopRequest => ({
   seconds: 0,
   agoSeconds: 0,
+  label: "",
 });
 
 export const newTopRequest = (p?: Partial<TopRequest>): TopRequest =>
@@ -148,12 +150,14 @@ export function sizeTopRequest(m: TopRequest): number {
   let n = 0;
   if (m.seconds !== 0) n += 1 + sizeU32(m.seconds);
   if (m.agoSeconds !== 0) n += 1 + sizeU32(m.agoSeconds);
+  if (m.label !== "") n += 1 + sizeText(m.label);
   return n;
 }
 
 export function writeTopRequest(m: TopRequest, w: Writer): void {
   if (m.seconds !== 0) { w.u32(8); w.u32(m.seconds); }
   if (m.agoSeconds !== 0) { w.u32(16); w.u32(m.agoSeconds); }
+  if (m.label !== "") { w.u32(26); w.text(m.label); }
 }
 
 export function encodeTopRequest(m: TopRequest): Uint8Array {
@@ -172,6 +176,9 @@ export function readTopRequest(r: Reader, m: TopRequest = zeroTopRequest()): Top
       case 16:
         m.agoSeconds = r.u32();
         break;
+      case 26:
+        m.label = r.text();
+        break;
       default:
         r.skip(tag);
     }
@@ -181,11 +188,62 @@ export function readTopRequest(r: Reader, m: TopRequest = zeroTopRequest()): Top
 
 export const decodeTopRequest = (bytes: Uint8Array): TopRequest => readTopRequest(new Reader(bytes));
 
+export interface UserLabel {
+  user: string;
+  label: string;
+}
+
+const zeroUserLabel = (): UserLabel => ({
+  user: "",
+  label: "",
+});
+
+export const newUserLabel = (p?: Partial<UserLabel>): UserLabel =>
+  p === undefined ? zeroUserLabel() : { ...zeroUserLabel(), ...p };
+
+export function sizeUserLabel(m: UserLabel): number {
+  let n = 0;
+  if (m.user !== "") n += 1 + sizeText(m.user);
+  if (m.label !== "") n += 1 + sizeText(m.label);
+  return n;
+}
+
+export function writeUserLabel(m: UserLabel, w: Writer): void {
+  if (m.user !== "") { w.u32(10); w.text(m.user); }
+  if (m.label !== "") { w.u32(18); w.text(m.label); }
+}
+
+export function encodeUserLabel(m: UserLabel): Uint8Array {
+  const w = new Writer(sizeUserLabel(m));
+  writeUserLabel(m, w);
+  return w.bytes;
+}
+
+export function readUserLabel(r: Reader, m: UserLabel = zeroUserLabel()): UserLabel {
+  while (r.pos < r.end) {
+    const tag = r.tag();
+    switch (tag) {
+      case 10:
+        m.user = r.text();
+        break;
+      case 18:
+        m.label = r.text();
+        break;
+      default:
+        r.skip(tag);
+    }
+  }
+  return m;
+}
+
+export const decodeUserLabel = (bytes: Uint8Array): UserLabel => readUserLabel(new Reader(bytes));
+
 export interface TopResponse {
   header: rpcpb.ResponseHeader | undefined;
   coveredMs: number;
   clients: Usage[];
   prefixes: Usage[];
+  labels: UserLabel[];
 }
 
 const zeroTopResponse = (): TopResponse => ({
@@ -193,6 +251,7 @@ const zeroTopResponse = (): TopResponse => ({
   coveredMs: 0,
   clients: [],
   prefixes: [],
+  labels: [],
 });
 
 export const newTopResponse = (p?: Partial<TopResponse>): TopResponse =>
@@ -204,6 +263,7 @@ export function sizeTopResponse(m: TopResponse): number {
   if (m.coveredMs !== 0) n += 1 + sizeCounter(m.coveredMs);
   for (const x of m.clients) n += 1 + sizeNested(sizeUsage(x));
   for (const x of m.prefixes) n += 1 + sizeNested(sizeUsage(x));
+  for (const x of m.labels) n += 1 + sizeNested(sizeUserLabel(x));
   return n;
 }
 
@@ -212,6 +272,7 @@ export function writeTopResponse(m: TopResponse, w: Writer): void {
   if (m.coveredMs !== 0) { w.u32(16); w.counter(m.coveredMs); }
   for (const x of m.clients) { w.u32(26); w.u32(sizeUsage(x)); writeUsage(x, w); }
   for (const x of m.prefixes) { w.u32(34); w.u32(sizeUsage(x)); writeUsage(x, w); }
+  for (const x of m.labels) { w.u32(42); w.u32(sizeUserLabel(x)); writeUserLabel(x, w); }
 }
 
 export function encodeTopResponse(m: TopResponse): Uint8Array {
@@ -245,6 +306,13 @@ export function readTopResponse(r: Reader, m: TopResponse = zeroTopResponse()): 
       {
         const outer = r.enter();
         m.prefixes.push(readUsage(r));
+        r.leave(outer);
+        break;
+      }
+      case 42:
+      {
+        const outer = r.enter();
+        m.labels.push(readUserLabel(r));
         r.leave(outer);
         break;
       }

@@ -427,6 +427,9 @@ const quoin = {
   fairShare: flag("quoin-fair-share", "bool", "true", {
     help: "A busy member gives each user, and each of its connections, an equal share of its time.",
   }),
+  metricsShowNames: flag("quoin-metrics-show-names", "bool", "false", {
+    help: "Name users and prefixes in /metrics even with authentication on. The page needs no login.",
+  }),
 };
 
 /** Only --config-file can set these. As in etcd, they have no flag and no variable. */

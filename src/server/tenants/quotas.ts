@@ -24,7 +24,7 @@ const listedMax = 5000;
 /** The pause between two surveys for the metrics is a multiple of a survey's time, within bounds. */
 const pause = { msMin: 5000, msMax: 60_000, factor: 50 };
 
-type Listing = Omit<quoinpb.ListQuotasResponse, "header">;
+type Listing = Omit<quoinpb.ListQuotasResponse, "header" | "labels">;
 
 interface QuotasOptions {
   readonly id: MemberId;

@@ -34,7 +34,7 @@ test("etcd is named and passed over, and the help's examples work", {
   for (const command of ["top", "cap set", "cap list", "cap remove"]) {
     const { stdout } = await runQuoin(`${command} --help`, {});
     const examples = stdout.match(/(?<=^ {2}# .*\n {2}quoin ).*/gm) ?? [];
-    assert.ok([2, 3].includes(examples.length), stdout);
+    assert.ok([2, 3, 4].includes(examples.length), stdout);
     for (const example of examples) await runQuoin(example, both);
   }
 });

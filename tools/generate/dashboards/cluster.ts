@@ -130,31 +130,42 @@ const byClient = (name: string): Record<string, string> => ({
   "{{client}}": `sum by (client) (${member(`quoin_top_client_${name}`)})`,
 });
 
+const clientGraph: typeof graph = (title, description, options) =>
+  graph(
+    title,
+    `${description} quoin top --client=LABEL shows the user behind an opaque label.`,
+    options,
+  );
+
 const topClients = [
   [
-    graph("Time by client", "100 % is one member's main thread.", {
+    clientGraph("Time by client", "100 % is one member's main thread.", {
       unit: "percentunit",
       queries: byClient("busy_ratio"),
     }),
-    graph("Requests by client", "A client is a user, or else a host.", {
+    clientGraph("Requests by client", "A client is a user, or else a host.", {
       unit: "reqps",
       queries: byClient("requests_per_second"),
     }),
-    graph("Traffic by client", "Bytes of requests and responses.", {
+    clientGraph("Traffic by client", "Bytes of requests and responses.", {
       unit: "Bps",
       queries: byClient("bytes_per_second"),
     }),
   ],
   [
-    graph("Growth by client", "Bytes added to the quota's count. Compaction is not subtracted.", {
-      unit: "Bps",
-      queries: byClient("growth_bytes_per_second"),
-    }),
-    graph("Keys by client", "Keys that are scanned, read or written in a second.", {
+    clientGraph(
+      "Growth by client",
+      "Bytes added to the quota's count. Compaction is not subtracted.",
+      {
+        unit: "Bps",
+        queries: byClient("growth_bytes_per_second"),
+      },
+    ),
+    clientGraph("Keys by client", "Keys that are scanned, read or written in a second.", {
       queries: byClient("keys_per_second"),
     }),
-    graph("Watchers by client", "Open watchers.", { queries: byClient("watchers") }),
-    graph("Requests over a cap", "Also those of a cap that only reports.", {
+    clientGraph("Watchers by client", "Open watchers.", { queries: byClient("watchers") }),
+    clientGraph("Requests over a cap", "Also those of a cap that only reports.", {
       unit: "reqps",
       queries: byClient("over_cap_per_second"),
     }),
@@ -218,12 +229,16 @@ const storage = [
     }),
   ],
   [
-    graph("Quotas by prefix", "The ten fullest limits. Empty without such quotas.", {
-      unit: "percentunit",
-      queries: {
-        "{{prefix}} {{resource}}": `topk(10, max by (prefix, resource) (${member("quoin_prefix_quota_used")} / ${member("quoin_prefix_quota_limit")}))`,
+    graph(
+      "Quotas by prefix",
+      "The ten fullest limits. Empty without such quotas. quoin quota list shows the prefix behind an opaque label.",
+      {
+        unit: "percentunit",
+        queries: {
+          "{{prefix}} {{resource}}": `topk(10, max by (prefix, resource) (${member("quoin_prefix_quota_used")} / ${member("quoin_prefix_quota_limit")}))`,
+        },
       },
-    }),
+    ),
     graph("Writes over a prefix's quota", "Per second. A quota that only reports refuses none.", {
       queries: {
         "{{action}}": `max by (action) (${rate(member("quoin_prefix_quota_exceeded_total"), "pod, action")})`,
