@@ -1,7 +1,7 @@
 // `quoin export`: one prefix as an etcd snapshot. See src/commands/look-back/DESIGN.md#exporting.
 
 import { stat, writeFile } from "node:fs/promises";
-import { badArgs, CommandError, exitCode, flag } from "../cli/index.ts";
+import { badArgs, boolFlag, CommandError, exitCode, flag } from "../cli/index.ts";
 import { isEtcdError } from "../client/index.ts";
 import { assert } from "../lib/assert.ts";
 import { goQuote } from "../lib/text/go-quote.ts";
@@ -22,7 +22,11 @@ export const exportPrefix: LookBackCommand = {
       "quoin export earlier.db --prefix config/ --from 2d --storage ./backups",
     ],
   ],
-  flags: [prefixFlag, flag("--from=STATE", sourceForms, { default: "now" })],
+  flags: [
+    prefixFlag,
+    flag("--from=STATE", sourceForms, { default: "now" }),
+    boolFlag("without-separator", "accept a prefix that ends in a letter or a digit"),
+  ],
   takesFile: true,
   run: runExport,
 };
@@ -33,6 +37,7 @@ async function runExport(run: CommandRun): Promise<number> {
   if (!path || path === "-" || args.length > 1) throw badArgs("name one new file for the snapshot");
   if (path.endsWith("/") || (await stat(path).catch(() => undefined))?.isDirectory())
     throw badArgs(`${goQuote(path)} names a folder. Name a new file for the snapshot`);
+  if (!flags.bool("without-separator")) requireSeparator(selection.text);
   const from = parseSource("from", flags.string("from"), (text) => screen.note(text));
   await using file = await NewFile.begin(path);
   let head: ExportHead | undefined;
@@ -47,17 +52,20 @@ async function runExport(run: CommandRun): Promise<number> {
   assert(head?.bytes === bytes, "an export has the size that it announces");
   await file.publish();
   const { origin, versions, leases } = head;
-  if (/[\p{L}\p{N}]$/u.test(selection.text)) {
-    screen.note(
-      `The prefix also covers keys such as ${goQuote(`${selection.text}2/`)}. If those are another tenant's, end it with its separator.`,
-    );
-  }
   screen.summary({ from: origin, file: path, versions, leases, bytes }, [
     `Wrote ${plural(versions, "version")} and ${plural(leases, "lease")} to ${path}, at ${originText(origin)}.`,
     "It is not encrypted and has no users, so a cluster starts from it without authentication.",
     "If its clients have seen a later revision, restore it with --bump-revision and --mark-compacted.",
   ]);
   return 0;
+}
+
+/** An export is made to be handed over, and `/team1` would hand over `/team10/` too. */
+function requireSeparator(prefix: string): void {
+  if (!/[\p{L}\p{N}]$/u.test(prefix)) return;
+  throw badArgs(
+    `the prefix also covers keys such as ${goQuote(`${prefix}2/`)}. End it with its separator, as in ${goQuote(`${prefix}/`)}. To export those keys too, add --without-separator`,
+  );
 }
 
 function checked(head: ExportHead, isNow: boolean, { selection }: CommandRun): ExportHead {

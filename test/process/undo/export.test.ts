@@ -114,6 +114,14 @@ test("the file has no byte of the other tenants", async () => {
   assert.match(reserved.stderr, /no key begins with "\\xff"/);
 });
 
+test("a prefix without its separator is exported only on request", async () => {
+  const line = "quoin export open.db --prefix=a --from=whole.db";
+  assert.match((await site.run(line, 128)).stderr, /"a\/".*--without-separator/);
+  assert.throws(() => statSync(join(site.folder, "open.db")), { code: "ENOENT" });
+  const { summary } = await site.json(`${line} --without-separator`);
+  assert.ok(summary.versions >= 303);
+});
+
 for (const program of [quoin, realEtcd]) {
   test(`${program?.name ?? "etcd"} restores the history, the leases and the revision`, {
     skip: !program && "needs Go",
