@@ -47,6 +47,9 @@ export interface RetentionRules {
 /** The lineage of a command line without --lineage, until the command has asked the cluster. */
 export const unknownLineage = "";
 
+/** How far back an archiver keeps the log without --window. */
+export const defaultWindowMs = 7 * 86_400_000;
+
 /** Whose backups a Job stores, and how long they are kept. */
 export interface KeepingOptions {
   readonly cluster: NamespacedName;

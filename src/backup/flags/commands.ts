@@ -50,7 +50,7 @@ export const backupCommands = {
     use: "save URL",
     short: "Store a backup of a running cluster",
     about:
-      "It takes the snapshot from a follower that is in sync. Beside an archiver, set $BACKUP_ARCHIVE_WINDOW to its --window, so that retention keeps its bases.",
+      "It takes the snapshot from a follower that is in sync. Retention keeps the bases that an archived log needs.",
     examples: [
       ["Back up the cluster that etcdctl would reach", "quoin backup save ./backups"],
       [

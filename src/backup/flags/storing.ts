@@ -11,6 +11,7 @@ import { slipInAge } from "../../lib/text/typing-slips.ts";
 import { ancestorsMax } from "../catalog/manifests.ts";
 import {
   type ArchiveOptions,
+  defaultWindowMs,
   type KeepingOptions,
   type RetentionRules,
   type SaveOptions,
@@ -126,8 +127,6 @@ function windowOf(env: Variables): number | undefined {
   throw invalid(`set ${windowVariable} to a duration such as 7d; it is ${JSON.stringify(text)}`);
 }
 
-const weekMs = 168 * 3_600_000;
-
 export function archiveOptions(
   given: FlagValues,
   destination: DestinationOptions,
@@ -139,7 +138,9 @@ export function archiveOptions(
   // The window also sets how often a base is taken. With minutes and no deletions, bases would fill
   // the storage.
   const isDoubtful = slipInAge(flags.get("window") ?? env[windowVariable] ?? "") !== undefined;
-  const windowMs = isDoubtful ? weekMs : (flags.durationMs("window") ?? save.windowMs ?? weekMs);
+  const windowMs = isDoubtful
+    ? defaultWindowMs
+    : (flags.durationMs("window") ?? save.windowMs ?? defaultWindowMs);
   if (windowMs < intervalMs) {
     throw invalid(
       `set --window to at least the interval of ${intervalMs / 1000}s; it is ${windowMs / 1000}s`,

@@ -16,6 +16,7 @@ import { rejectedName } from "../archive/rejections.ts";
 import { activeSealed } from "../archive/sealed.ts";
 import { isLater, liveHistories } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
+import { defaultWindowMs } from "../options.ts";
 
 export interface ExpiryRules {
   /** Ages count from this time. It may lag behind the clock. */
@@ -38,9 +39,16 @@ const periodsOfExtras = 56;
 const isVerified = ({ manifest }: ArchiveBase): boolean => manifest.verified !== undefined;
 const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra === true;
 
-/** Whether an archiver may still be at work. */
-const isGrowing = ({ histories }: ArchiveContents, nowMs: number): boolean =>
-  histories.some((it) => endOf(it).endMs > nowMs - graceMs);
+/**
+ * Whether the log may still reach into its archiver's window, for a run that does not know the window.
+ * An archiver stores about one window, so a log of 30 days stands for a window of 30 days.
+ */
+function mayBeInWindow({ histories }: ArchiveContents, nowMs: number): boolean {
+  const endMs = Math.max(...histories.map((it) => endOf(it).endMs));
+  const stretches = histories.flatMap((it) => it.stretches);
+  const storedMs = stretches.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
+  return endMs > nowMs - Math.max(defaultWindowMs, storedMs);
+}
 
 /**
  * The oldest base of each period, and the oldest verified one. Periods are fixed and do not slide
@@ -106,7 +114,7 @@ function anchorsOf(
 /** The keys of the backups that must stay, whatever the rules for backups say. */
 export function neededBases(archiveContents: ArchiveContents, rules: ExpiryRules): Set<string> {
   const { nowMs, windowMs, own } = rules;
-  if (windowMs === undefined && !isGrowing(archiveContents, nowMs)) return new Set();
+  if (windowMs === undefined && !mayBeInWindow(archiveContents, nowMs)) return new Set();
   const needed = wantedStretches(archiveContents, rules).flatMap((stretch) => {
     const ours = stretch.bases.filter(({ manifest }) => own.has(manifest.key));
     // The next proof starts from the newest base.

@@ -126,16 +126,43 @@ test("other schedules' and families' chains stay, and their bases are not relied
   );
 });
 
-test("without a window, log goes a day after its base, and log that awaits a base stays", async () => {
+test("without a window, old log goes with its base, and log that awaits a base stays", async () => {
   const { memory, store, archiver } = await begun();
   for (const end of [10, 20, 30]) await archiver.write(end);
   const segments = async () => (await readArchive(store)).histories[0]?.segments.length;
   await prune(memory, { ...scope, windowMs: minuteMs }, {}, startMs + 5 * hourMs);
   assert.equal(await segments(), 3);
   for (const index of [0, 15]) await archiver.base(index);
-  await prune(memory, scope, { keepLast: 1 }, passed(memory, startMs + 2 * dayMs));
+  await prune(memory, scope, { keepLast: 1 }, passed(memory, startMs + 8 * dayMs));
   assert.deepEqual([await segments(), await reach(store)], [2, 30]);
 });
+
+for (const [logDays, keptDays] of [
+  [2, 7],
+  [30, 30],
+] as const) {
+  test(`a save keeps a log of ${logDays} days for ${keptDays} days after its archiver has died`, async () => {
+    const { memory, store, archiver } = await begun();
+    const entriesADay = dayMs / minuteMs;
+    for (let day = 0; day < logDays; day++) {
+      await archiver.base(day * entriesADay);
+      await archiver.write((day + 1) * entriesADay);
+    }
+    const endMs = archiver.timeOf(logDays * entriesADay);
+    const basesAfter = async (days: number): Promise<number> => {
+      // A backup on each day shows that the time has really passed.
+      for (let day = 1; day <= days; day++) {
+        const manifest = madeManifest(endMs + day * dayMs, { schedule: "shop/by-hand" });
+        storeBackup(memory, unverified(manifest));
+      }
+      await prune(memory, scope, { keepLast: 1 }, endMs + days * dayMs);
+      return (await readArchive(store)).histories[0]?.bases.length ?? 0;
+    };
+    assert.equal(await basesAfter(keptDays - 1), logDays);
+    assert.equal(await reach(store, { targetTime: iso(archiver.timeOf(10)) }), 10);
+    assert.equal(await basesAfter(keptDays + 2), 1);
+  });
+}
 
 test("two archivers and a Job that knows no window keep the window when they work at once", async () => {
   const { memory, store, archiver } = await begun();
