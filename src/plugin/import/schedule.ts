@@ -10,6 +10,7 @@ import {
   resources,
 } from "../../operator/types/index.ts";
 import { destinationOf, jobOf } from "../backups/storage.ts";
+import { Refusal } from "../context.ts";
 import { addObject, type ImportDraft, listIfAllowed } from "./draft.ts";
 
 /** The backups' volume has five times the quota. It holds these three backups and the next one, even if nothing compresses. */
@@ -29,7 +30,7 @@ export async function addSchedule(
   if (defrag) dropped.push(`CronJob ${defrag.metadata.name}: Quoin frees disk space by itself`);
   if (snapshotter)
     dropped.push(`the snapshots and the retention of CronJob ${snapshotter.metadata.name}`);
-  warnOfDisasterRecovery(draft, snapshotter);
+  checkDisasterRecovery(draft, snapshotter);
   if (flags["skip-backup"]) return undefined;
   const { schedule = "0 3 * * *", timeZone } = snapshotter?.spec ?? {};
   const spec: EtcdBackupScheduleSpec = {
@@ -44,23 +45,27 @@ export async function addSchedule(
   return addObject(draft, resources.etcdBackupSchedules, "", { spec });
 }
 
-function warnOfDisasterRecovery(
+function checkDisasterRecovery(
   { set, pod, settings, flags, context, warnings }: ImportDraft,
   snapshotter: CronJob | undefined,
 ): void {
   if (!/^(yes|true|1)$/i.test(settings.get("disaster-recovery")?.value ?? "")) return;
   const volume = pod.volumes?.find(({ name }) => name === "snapshot-volume");
   const claim = volume?.persistentVolumeClaim?.claimName ?? `${set.metadata.name}-snapshotter`;
-  warnings.push(
-    `KEEP THE OLD SNAPSHOTS FIRST: kubectl -n ${context.namespace} annotate pvc ${claim} helm.sh/resource-policy=keep\n    Bitnami's charts before 10.7.1 delete their claim with the upgrade that turns off disasterRecovery or etcd.`,
-  );
-  if (flags.snapshot) return;
+  const keep = `KEEP THE OLD SNAPSHOTS FIRST: kubectl -n ${context.namespace} annotate pvc ${claim} helm.sh/resource-policy=keep\n    Bitnami's charts before 10.7.1 delete their claim with the upgrade that turns off disasterRecovery or etcd.`;
+  if (flags.snapshot) {
+    warnings.push(keep);
+    return;
+  }
   const times = snapshotter?.spec?.schedule;
-  warnings.push(
-    "Then turn off disasterRecovery in the old release. An old pod that restarts during the move would replace its data with a snapshot." +
-      (times && !flags["skip-backup"]
-        ? `\n    That removes the snapshotter, so the new schedule will be daily. For the old times, set its spec.schedule to "${times}".`
-        : ""),
+  const schedule =
+    times && !flags["skip-backup"]
+      ? `\n    That removes the snapshotter, so the new schedule will be daily. For the old times, set its spec.schedule to "${times}".`
+      : "";
+  throw new Refusal(
+    `the old release has disasterRecovery, so an old pod that restarts during the move would replace its data with a snapshot
+  - ${keep}
+  - Then turn off disasterRecovery in the old release, and run this command again.${schedule}`,
   );
 }
 

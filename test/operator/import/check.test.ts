@@ -35,6 +35,13 @@ const refusals: [RegExp, Harm][] = [
   ],
   [/no quorum.*\n.*\.endpoints\b/, set({ oldCluster: { survey: undefined } })],
   [/v2-copy/, set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })],
+  [
+    /v2 keys, which a snapshot.*\n.*enableV2 to true.*v2-copy/,
+    (w) => {
+      w.ask({ mode: "Snapshot" });
+      set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })(w);
+    },
+  ],
   [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
   [/ECONNREFUSED\n.*peer ports, or /, set({ peerFault: "ECONNREFUSED" })],
   [/is headless/, set({ serviceSpec: { clusterIP: "None" } })],

@@ -174,14 +174,16 @@ test("only the ConfigMaps that the old pods read may name them without a warning
   assert.match((await shop.run(command)).errors, /OLD PODS: ConfigMap milvus\./);
 });
 
-test("the advice on disasterRecovery first keeps the claim with the old snapshots", async () => {
+test("disasterRecovery is refused, and the advice first keeps the claim with the old snapshots", async () => {
   const volumes = [{ name: "snapshot-volume", persistentVolumeClaim: { claimName: "shelf" } }];
   const shop = new FakeNamespace([
     ...oldEtcd({ env: variables({ ETCD_DISASTER_RECOVERY: "yes" }) }, { volumes }),
     object("CronJob", "db-snapshotter", { spec: { schedule: "0 * * * *" } }),
   ]);
+  const refused = await shop.run(`${command} --apply`);
+  assert.equal(refused.code, 1);
   assert.match(
-    (await shop.run(command)).errors,
+    refused.errors,
     /-n shop annotate pvc shelf helm.sh.resource-policy=keep.*Then turn off disasterRecovery.*spec.schedule to "0 \* \* \* \*"/s,
   );
   const { errors } = await shop.run(`${command} --snapshot`);

@@ -59,7 +59,7 @@ const checks: Record<"Join" | "Snapshot", readonly Check[]> = {
     (facts, _, { members }) => tlsMismatch(facts, "peer", members[0]?.peerUrl ?? ""),
     ...[clientCertificates, statefulSet, servicesRefusal, scheduleFault],
   ],
-  Snapshot: [certificates, snapshotTls, access, version, alarmRefusal, keys, sizeRefusal],
+  Snapshot: [certificates, snapshotTls, access, version, alarmRefusal, keys, v2Keys, sizeRefusal],
 };
 
 export function refusal(facts: Facts, asked: BootstrapImport): string | undefined {
@@ -205,11 +205,19 @@ function keys(_: Facts, __: BootstrapImport, { old }: ObservedImport): string | 
   );
 }
 
+const copyV2Keys =
+  "set spec.etcdOptions.enableV2 to true, and after the import copy the v2 keys with quoin util v2-copy";
+
+function v2Keys(facts: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
+  if (!old?.survey?.hasV2Keys || facts.cluster.spec.etcdOptions?.enableV2) return undefined;
+  return explainStop("the old cluster has v2 keys, which a snapshot does not carry", copyV2Keys);
+}
+
 function v2Api(facts: Facts, _: BootstrapImport, { old }: ObservedImport): string | undefined {
   if (old?.survey?.hasV2Keys) {
     return explainStop(
       "the old cluster has v2 keys, which a new member cannot follow",
-      `set ${field}.mode to Snapshot, and copy the v2 keys with quoin util v2-copy`,
+      `set ${field}.mode to Snapshot, ${copyV2Keys}`,
     );
   }
   if (facts.cluster.spec.etcdOptions?.enableV2 !== true) return undefined;
