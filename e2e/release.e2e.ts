@@ -136,7 +136,7 @@ test("each tarball has the manual, the security policy and the licences", async 
   for (const name of built.map((it) => tarballOf(it.name))) {
     const listing = (await execute(["tar", "-tf", join(out, `${name}.tar.gz`)])).split("\n");
     const pages = ["Documentation/install.md", "Documentation/api/etcdcluster.md"];
-    for (const file of ["README.md", "SECURITY.md", ...pages, ...licences])
+    for (const file of ["README.md", "CHANGELOG.md", "SECURITY.md", ...pages, ...licences])
       assert.ok(listing.includes(`${name}/${file}`), `${name} lacks ${file}`);
   }
 });

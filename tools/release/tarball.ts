@@ -68,7 +68,7 @@ export async function writeTarball(
 
 function addDocuments({ files }: Image, folder: string): void {
   const copy = (from: string, to: string) => cpSync(from, join(folder, to), { recursive: true });
-  for (const page of ["README.md", "SECURITY.md"]) {
+  for (const page of ["README.md", "CHANGELOG.md", "SECURITY.md"]) {
     const text = readFileSync(join(root, page), "utf8");
     writeFileSync(join(folder, page), text.replaceAll("](docs/", "](Documentation/"));
   }
