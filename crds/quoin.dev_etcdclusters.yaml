@@ -2019,8 +2019,8 @@ spec:
                         allowPlaintext:
                           description: >-
                             Whether clients may also connect without TLS and without a certificate. status.plainClients counts
-                            them. If omitted, a cluster that was created with TLS refuses them, and a cluster that was switched to
-                            TLS accepts them until this has been false once. A change restarts the members one at a time.
+                            them. A running cluster switches TLS on only with this field. If omitted, a new cluster refuses them, and
+                            any other keeps its present setting. A change restarts the members one at a time.
                           type: boolean
                         issuerOverlap:
                           description: >-

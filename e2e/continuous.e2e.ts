@@ -149,7 +149,7 @@ test(
     await cluster.statusReaches("authentication", ({ auth }) => auth?.enabled === true);
     await assertUnbroken();
     await putSecret("root", { username: "root", password: "second" });
-    await cluster.patch({ tls: { client: { mode: "Operator" } } });
+    await cluster.patch({ tls: { client: { mode: "Operator", allowPlaintext: true } } });
     await cluster.statusReaches("TLS", ({ tls }) => tls?.client === "Operator");
     await cluster.settled(3);
     await assertUnbroken();

@@ -41,7 +41,10 @@ test(
     plain = await cluster.access();
     ids = await cluster.memberIds();
     await whileWriting(t, plain, "on", async () => {
-      const tls = { client: { mode: "Operator" }, peer: { mode: "Operator" } };
+      const tls = {
+        client: { mode: "Operator", allowPlaintext: true },
+        peer: { mode: "Operator" },
+      };
       await cluster.apply({ ...base, tls });
       await cluster.statusReaches("https URLs", ({ tls }) => tls?.peer === "Operator");
       await cluster.settled(3);

@@ -205,7 +205,7 @@ test(
     const cluster = first.plain;
     await using writers = new Writers(await cluster.access(), "switch/");
     await writers.progress(20);
-    await cluster.patch({ tls: { client: { mode: "Operator" } } });
+    await cluster.patch({ tls: { client: { mode: "Operator", allowPlaintext: true } } });
     await cluster.statusShows("client TLS", ({ tls }) => tls?.client === "Operator");
     const { status } = await cluster.settled(1);
     assert.deepEqual([status?.image, status?.upgradeImage], [image, undefined]);

@@ -8,7 +8,10 @@ import { brokenConnections } from "./tls-model.ts";
 import { World } from "./world.ts";
 
 const base = { replicas: 3, storage: { size: "1Gi" } };
-const own = { client: { mode: "Operator" }, peer: { mode: "Operator" } } as const;
+const own = {
+  client: { mode: "Operator", allowPlaintext: false },
+  peer: { mode: "Operator" },
+} as const;
 const off = { client: { mode: "Disabled" }, peer: { mode: "Disabled" } } as const;
 const edit = (world: World, change: object) => world.edit(change as Partial<EtcdClusterSpec>);
 const problem = (world: World): string => conditionOf(world.cluster, "Degraded")?.message ?? "";

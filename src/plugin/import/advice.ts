@@ -47,7 +47,8 @@ export function adviceAfter(cluster: EtcdCluster): string {
     { op: "add", path: "/spec/selector", value: aliasSelector(cluster) },
   ]);
   const trust = `Give the applications the certificates in Secret ${name}-client. The new members have their own CA.`;
-  const v2Keys = "Copy the old cluster's v2 keys with quoin util v2-copy: see docs/v2.md#moving-data";
+  const v2Keys =
+    "Copy the old cluster's v2 keys with quoin util v2-copy: see docs/v2.md#moving-data";
   const pointing = [
     ...(cluster.spec.etcdOptions?.enableV2 ? [v2Keys] : []),
     ...(tlsOf(cluster).client === "Operator" ? [trust] : []),

@@ -3,13 +3,22 @@ create {replicas: 3}
 quietly
 edit {tls: {client: {mode: Operator}, peer: {mode: Operator}}}
 run
-  latch tls=Disabled/Disabled tlsPorts=client:Plain(Disabled,pending=Operator)
+  latch tls=Disabled/Disabled tlsPorts=peer:Plain(Disabled,pending=Operator)
+  secret a-peer-ca authority
+  secret a-peer leaf
+  = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
+  = members a-m2* a-m36 a-m54
+  = the spec turns client TLS on, and does not say whether clients without a certificate keep their access
+  = - To go on, set spec.tls.client.allowPlaintext to true until the applications have their certificates
+  = - Or set it to false, which refuses them at the end of the switch
+
+# It begins once the spec says what becomes of clients without a certificate.
+edit {tls: {client: {mode: Operator, allowPlaintext: true}, peer: {mode: Operator}}}
+run
+  latch tls=Disabled/Disabled tlsPorts=peer:Plain(Disabled,pending=Operator)/client:Plain(Disabled,pending=Operator)
   secret a-ca authority
   secret a-server leaf
   secret a-operator leaf
-  latch tls=Disabled/Disabled tlsPorts=client:Plain(Disabled,pending=Operator)/peer:Plain(Disabled,pending=Operator)
-  secret a-peer-ca authority
-  secret a-peer leaf
   latch tls=Disabled/Disabled tlsPorts=client:BothPreferPlain(Operator).../peer:BothPreferPlain(Operator)...
   apply StatefulSet a-m36
   delete Pod a-m36-0

@@ -26,6 +26,19 @@ import type { Plan } from "../types.ts";
 export const blocked = (message: string | undefined): Plan | undefined =>
   message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);
 
+/**
+ * Either default would harm: refusing plain text cuts off today's clients, and accepting it leaves a
+ * cluster open that its owner takes for protected.
+ */
+export function undecidedPlaintext({ cluster }: Facts): string | undefined {
+  if (cluster.spec.tls?.client?.allowPlaintext !== undefined) return undefined;
+  return explainStop(
+    "the spec turns client TLS on, and does not say whether clients without a certificate keep their access",
+    "set spec.tls.client.allowPlaintext to true until the applications have their certificates",
+    "set it to false, which refuses them at the end of the switch",
+  );
+}
+
 /** The first Secret of this source that is missing, unreadable or expired. */
 export const missingCertificate = (
   facts: Facts,

@@ -30,9 +30,8 @@ const wantedSource = (cluster: EtcdCluster, portName: TlsPortName): TlsSource =>
   (hasTls(cluster, portName) ? certificateSource(cluster, portName) : noSource);
 
 /**
- * A client port that gets TLS later keeps accepting plain text until the user sets `allowPlaintext:
- * false`, so that its clients are not cut off. One that has refused plain text before keeps
- * refusing it.
+ * Without `allowPlaintext`, the client port goes on accepting or refusing plain text as it does now.
+ * A switch from plain text does not begin without that field (checks.ts).
  */
 function wantedStage(cluster: EtcdCluster, portName: TlsPortName): TlsStage {
   if (wantedSource(cluster, portName).mode === "Disabled") return "Plain";
