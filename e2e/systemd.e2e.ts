@@ -2,7 +2,7 @@
 // machines that run systemd. It needs root, and no Kubernetes.
 
 import assert from "node:assert/strict";
-import { copyFileSync, cpSync, mkdtempDisposableSync, readdirSync } from "node:fs";
+import { cpSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -170,15 +170,11 @@ describe("three members under systemd", () => {
   test("the cluster is restored from the timer's backup", async () => {
     await etcdctl("put reboot 'written after the backup'");
     for (const machine of machines) await machine.run("systemctl stop quoin");
-    const folder = join(m1.root, "var/lib/quoin-backups/prod/orders");
-    const newest = readdirSync(folder)
-      .filter((it) => it.endsWith(".db.zst"))
-      .sort()
-      .at(-1)!;
+    const folder = join(m1.root, "var/lib/quoin-backups");
     const [restore, start = ""] = page.scripts("Restore");
     for (const machine of machines) {
-      copyFileSync(join(folder, newest), join(machine.root, "root/backup.db.zst"));
-      await machine.run(`BACKUP=backup.db.zst TOKEN=orders-2\n${restore}`);
+      cpSync(folder, join(machine.root, "root/backups"), { recursive: true });
+      await machine.run(`BACKUPS=./backups TOKEN=orders-2\n${restore}`);
     }
     for (const machine of machines) await machine.run(start);
     await allActive(machines, "quoin");
@@ -215,6 +211,7 @@ describe("three members under systemd", () => {
     const onLocalDisk = await backups();
     await assert.rejects(m1.run("systemctl start quoin-backup"), /A dependency job .* failed/);
     assert.equal(await m1.property("quoin-backup", "ActiveState"), "inactive");
+    assert.match(await m1.run("systemctl --failed"), /backups\.mount/);
     assert.deepEqual(await backups(), onLocalDisk);
 
     await m1.run("rm /srv/storage; mkdir /srv/storage; systemctl start quoin-backup");

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { isInPath } from "../../rigs/commands.ts";
@@ -125,9 +125,9 @@ test("three members serve with TLS, and return from the timer's backup", {
     await first.shell.run("etcdctl put greeting 'written after the backup'");
   }
 
-  const backup = globSync(`${first.root}/var/lib/quoin-backups/prod/orders/*.db.zst`).sort().at(-1);
+  const backups = join(first.root, "var/lib/quoin-backups");
   for (const machine of machines)
-    await machine.follow("Restore", `BACKUP=${backup} TOKEN=orders-2`);
+    await machine.follow("Restore", `BACKUPS=${backups} TOKEN=orders-2`);
   await using _members = await startMembers(machines);
   const fields = await first.shell.run("etcdctl get '' --prefix -w fields");
   assert.match(fields, /"Value" : "hello".*"Value" : "second"/s);
