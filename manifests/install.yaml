@@ -1495,7 +1495,7 @@ spec:
                   properties: &retention
                     keepLast: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps this many of the newest backups."}
                     maxAge:
-                      description: Keeps every backup younger than this duration, such as 30d, 4w or 36h.
+                      description: Keeps every backup younger than this duration, such as 30d, 4w or 36h. With 1m to 24m, which may mean months, no backup is deleted.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
@@ -1503,7 +1503,7 @@ spec:
                           message: "write maxAge in w, d, h, m and s, such as 30d"
                         - rule: "!self.matches('^(0+([.]0+)?[wdhms])+$')"
                           message: "set maxAge above 0"
-                    keepDaily: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps the newest backup of each of this many days that have one. Days are in UTC."}
+                    keepDaily: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Keeps the first verified backup of each of this many days that have one, and the two newest backups. Days are in UTC."}
                     keepWeekly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for weeks from Monday."}
                     keepMonthly: {type: integer, format: int32, minimum: 1, maximum: 100000, description: "Like keepDaily, for months."}
                 reverify:
@@ -3928,8 +3928,8 @@ spec:
                         allowPlaintext:
                           description: >-
                             Whether clients may also connect without TLS and without a certificate. status.plainClients counts
-                            them. If omitted, a cluster that was created with TLS refuses them, and a cluster that was switched to
-                            TLS accepts them until this has been false once. A change restarts the members one at a time.
+                            them. A running cluster switches TLS on only with this field. If omitted, a new cluster refuses them, and
+                            any other keeps its present setting. A change restarts the members one at a time.
                           type: boolean
                         issuerOverlap:
                           description: >-
