@@ -20,8 +20,8 @@ import {
   SegmentDeadlines,
   startOfHistory,
 } from "../archive/index.ts";
+import { newestIfEncrypted, PlainTextRefused } from "../catalog/plain-text.ts";
 import type { JoinedAncestry } from "../cluster/log.ts";
-import { newestIfEncrypted, PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { graphOf, historiesOfFamily } from "../graph/index.ts";
 import { uriOf } from "../job.ts";

@@ -7,8 +7,8 @@
 import { type quoinpb, type Refusal, refusalOf } from "../../client/archive/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiveStore, formatMax, takeoverOf } from "../archive/index.ts";
+import { PlainTextRefused } from "../catalog/plain-text.ts";
 import { joinedAncestry } from "../cluster/log.ts";
-import { PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { sleepUnlessAborted } from "../wake.ts";

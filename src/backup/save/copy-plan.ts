@@ -12,7 +12,7 @@ import {
   visibleDamage,
 } from "../catalog/catalog.ts";
 import { isFinalOrSafety, newestFirst } from "../catalog/manifests.ts";
-import { newestIfEncrypted } from "../encryption/plain-text.ts";
+import { newestIfEncrypted } from "../catalog/plain-text.ts";
 import {
   descendantsOf,
   familyOf,

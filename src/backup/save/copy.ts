@@ -16,8 +16,8 @@ import {
   visibleDamage,
 } from "../catalog/catalog.ts";
 import { newestFirst } from "../catalog/manifests.ts";
+import { PlainTextRefused } from "../catalog/plain-text.ts";
 import { type VerificationResult, writeKeyClaim } from "../catalog/records.ts";
-import { PlainTextRefused } from "../encryption/plain-text.ts";
 import { BackupError, isChanged, isFull, isOf } from "../errors.ts";
 import { graphOfBackups, select } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";

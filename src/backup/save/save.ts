@@ -8,15 +8,15 @@ import { binarySize } from "../../lib/text/sizes.ts";
 import { takeoverOf, takerOf, toleranceMs } from "../archive/index.ts";
 import type { StoredBackup } from "../catalog/catalog.ts";
 import { isSafetyBackup } from "../catalog/manifests.ts";
-import { writeKeyClaim } from "../catalog/records.ts";
-import { type Outlook, outlookOfBackup } from "../choice/outlook.ts";
-import type { ChosenMember } from "../cluster/choose-member.ts";
-import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import {
   newestIfEncrypted,
   newestKeyIfEncrypted,
   PlainTextRefused,
-} from "../encryption/plain-text.ts";
+} from "../catalog/plain-text.ts";
+import { writeKeyClaim } from "../catalog/records.ts";
+import { type Outlook, outlookOfBackup } from "../choice/outlook.ts";
+import type { ChosenMember } from "../cluster/choose-member.ts";
+import { type OpenSnapshot, openSnapshot, withMember } from "../cluster/snapshot.ts";
 import { BackupError, isFull, isOf } from "../errors.ts";
 import { backupWithKey } from "../graph/index.ts";
 import { identify } from "../identity/find.ts";

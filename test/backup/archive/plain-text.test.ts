@@ -3,10 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readCatalog } from "../../../src/backup/catalog/catalog.ts";
-import {
-  newestIfEncrypted,
-  newestKeyIfEncrypted,
-} from "../../../src/backup/encryption/plain-text.ts";
+import { newestIfEncrypted, newestKeyIfEncrypted } from "../../../src/backup/catalog/plain-text.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { madeManifest, prefix, storeSound } from "../made-manifest.ts";
 import { MemoryDestination } from "../memory-destination.ts";

@@ -1,10 +1,10 @@
 /** Keeps plain text out of a name whose newest backup is encrypted (../DESIGN.md#encryption). */
 
-import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
-import { sequenceOf } from "../catalog/manifests.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
+import { hasManifest, type StoredBackup } from "./catalog.ts";
+import { sequenceOf } from "./manifests.ts";
 
 export class PlainTextRefused extends BackupError {
   /** `uri` is that of the newest backup. */
