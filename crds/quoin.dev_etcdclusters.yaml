@@ -1732,7 +1732,7 @@ spec:
                       minLength: 1
                       maxLength: 64
                     survivor:
-                      description: The member whose disk is kept. The default is the member with the longest log on its disk.
+                      description: The member whose disk is kept, even if an archive or a backup has later writes. The default is the member with the longest log on its disk.
                       type: string
                       minLength: 1
                       maxLength: 63

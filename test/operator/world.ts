@@ -568,7 +568,8 @@ export class World {
     }
     const clusterID = this.incarnation(volume.token).clusterId;
     const flags = { commitIndex: 10, learner: false, removed: false };
-    return { found: { ...logOf(volume), clusterID, ...flags } };
+    const log = logOf(volume);
+    return { found: { ...log, appliedIndex: log.lastLogIndex, clusterID, ...flags } };
   }
 
   #probe(incarnation: Incarnation, volume: VolumeState | undefined, pod: PodState): Probe {

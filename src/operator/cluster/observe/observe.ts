@@ -57,6 +57,7 @@ import { observeIncarnation } from "./members.ts";
 import type { NodeReader } from "./nodes.ts";
 import { observeOldCluster } from "./old-cluster.ts";
 import { observeQuotas } from "./prefix-quotas.ts";
+import { observeBackups } from "./recovery/backups.ts";
 import type { HashComparison } from "./recovery/hashes.ts";
 import { observeStandaloneJob } from "./recovery/look-up.ts";
 import { observePromotion } from "./recovery/promotion.ts";
@@ -200,6 +201,7 @@ export async function observe(
       import: imported,
       ...(await observeStorageJobs(cluster, context)),
       schedules,
+      backups: await observeBackups(cluster, context),
       handover: await observeHandover(cluster, schedules, present, endpoints, context),
       quotas: await observeQuotas(cluster, present, endpoints, context),
       lastBackup: await observeLastBackup(cluster, context),

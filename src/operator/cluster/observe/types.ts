@@ -16,6 +16,7 @@ import type {
   Confinement,
   DisruptionBudget,
   EtcdBackup,
+  EtcdBackup,
   EtcdBackupSchedule,
   EtcdCluster,
   FailedRestore,
@@ -221,6 +222,8 @@ export interface ObservedInspection extends ObservedJob {
 export interface InspectedDisk extends MemberLogPosition {
   readonly clusterID: string;
   readonly commitIndex: number;
+  /** `revision` is the one at this entry. */
+  readonly appliedIndex: number;
   readonly learner: boolean;
   readonly removed: boolean;
 }
@@ -391,6 +394,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly earlierJob?: ObservedStandaloneJob | undefined;
   /** All schedules of the cluster, by name. */
   readonly schedules?: readonly EtcdBackupSchedule[];
+  /** All backups of the cluster. Empty unless an incident is open. */
+  readonly backups?: readonly EtcdBackup[];
   /**
    * HashKV by member, all at one revision. Read only at the end of a transition, and in an import.
    */

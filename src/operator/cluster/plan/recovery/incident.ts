@@ -41,6 +41,7 @@ import type { Plan } from "../types.ts";
 import { correctTemplate, failedTemplate } from "../update/rollout.ts";
 import { lastLog, logFigures } from "./log-figures.ts";
 import { promoteInstead, withoutVolumes } from "./no-volume.ts";
+import { storedWritesWarning } from "./stored-writes.ts";
 
 export type IncidentMember = Incident["members"][number];
 
@@ -377,10 +378,11 @@ function outlook(
       : [];
   const ahead = members.filter((it) => hasKnownLog(it) && compareLogs(it, survivor) < 0);
   const more = ahead.map((it) => `${it.name} had its ${logPositionText(it)}`);
+  const stored = storedWritesWarning(facts, survivor);
   const loss =
     more.length > 0
       ? `the entries that other members held beyond it would be lost: ${more.join(", ")}`
-      : "writes that only the others held would be lost, but no such write is known";
+      : `writes that only the others held would be lost${stored.length > 0 ? "" : ", but no such write is known"}`;
   const isFull = fullVolumes(facts) !== undefined;
   return [
     ...back,
@@ -389,6 +391,7 @@ function outlook(
       advise`Before you consider a recovery, make room on the full volumes, as problem VolumeFull says`,
     `Recovery would keep ${survivor.name} with its whole log (${logPositionText(survivor)}); ${loss}`,
     offer(facts, incident, mayReturn),
+    ...stored,
     ...promoteInstead(facts),
   ];
 }

@@ -31,7 +31,7 @@ import {
   waitPlan,
 } from "../facts/facts.ts";
 import { goneNodeText } from "../facts/loss.ts";
-import { isBeforeSwitch, latchPhase } from "../facts/phases.ts";
+import { isBeforeSwitch, latchPhase, withNote } from "../facts/phases.ts";
 import { syncJob } from "../job.ts";
 import type { Plan } from "../types.ts";
 import {
@@ -45,6 +45,7 @@ import {
   recoveryObstacle,
   stateOf,
 } from "./incident.ts";
+import { storedBeyond, storedWritesRefusal } from "./stored-writes.ts";
 
 const reason = "Recovering";
 
@@ -288,12 +289,17 @@ function choose(facts: Facts, transition: Transition): Plan {
       `the disk of the requested survivor ${transition.survivor} cannot be used: ${outcomes(members)}; ${best.name} could be kept`,
     );
   }
-  const broken = transition.survivor === undefined ? unconsentedLoss(facts, best) : undefined;
-  if (broken !== undefined) return giveUp(facts, transition, broken);
+  if (transition.survivor === undefined) {
+    const ofDisks = unconsentedLoss(facts, best);
+    const refusal = storedWritesRefusal(facts, best, ofDisks) ?? ofDisks;
+    if (refusal !== undefined) return giveUp(facts, transition, refusal);
+  }
+  const stored = storedBeyond(facts, chosen);
+  const note = stored && `${stored.title} has revision ${stored.revision}, with writes that the recovered data lacks`;
   const message = `keeping ${chosen.name} (${logPositionText(chosen)}) ${comparison(chosen, disks)}; ${outcomes(members.filter((it) => it.name !== chosen.name))}${volumesText(facts, chosen)}`;
   return latchPhase(
     facts,
-    transition,
+    withNote(transition, note),
     "Restoring",
     message,
     { survivor: chosen.name },
