@@ -231,6 +231,8 @@ export interface StandbyStatus {
   readonly source?: "Live" | "Silent";
   /** Until this time the source counts as alive, even if it stores nothing more. */
   readonly growsUntil?: string;
+  /** The source has outlived the request IfSourceStopped. It has no effect until it is withdrawn and made again. */
+  readonly promotionLapsed?: boolean;
   /** The time of the newest base whose revision and HashKV the standby has matched. */
   readonly provenTime?: string;
 }

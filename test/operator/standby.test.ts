@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
 import { parseOptions } from "../../rigs/backup-options.ts";
+import { seededRandom } from "../../rigs/random.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../src/backup/index.ts";
 import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
 import { bootstrapRequest, digestOf } from "../../src/operator/cluster/objects/index.ts";
@@ -160,6 +161,49 @@ test("a promotion changes only the pod's annotation, and then the cluster forms 
   assert.deepEqual([transition?.phase, standby, world.sets.size], ["Completed", undefined, 3]);
   assert.match(world.says("Ready"), /^True Serving/);
   assert.deepEqual([world.ask(following), world.ask(undefined)], [[], []]);
+});
+
+test("a lapsed promotion reaches no later pod, until it is withdrawn and set again", () => {
+  const world = new StandbyWorld();
+  world.ask(promoted("IfSourceStopped"));
+  world.report = { state: "Following", promotionLapsed: true };
+  run(world);
+  assert.equal(world.promote, undefined);
+  for (const report of [undefined, { state: "Following" } as const]) {
+    world.report = report;
+    assert.deepEqual([run(world), world.promote], [[], undefined]);
+  }
+  assert.match(world.says("Ready"), /^False AwaitingConsent: .*lapsed.*promote a\n/s);
+  world.ask(following);
+  assert.match(world.says("Ready"), /^True Standby/);
+  world.ask(promoted("IfSourceStopped"));
+  assert.equal(world.promote, "IfSourceStopped");
+
+  world.report = { state: "Following", promotionLapsed: true };
+  run(world);
+  world.ask(promoted("Force"));
+  assert.equal(world.promote, "Force");
+});
+
+test("a pod gets a request only while it has not lapsed, whatever the order of events", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const random = seededRandom(seed);
+    const world = new StandbyWorld();
+    let [isAsked, hasLapsed, podHasLapsed] = [false, false, false];
+    for (let i = 0; i < 30; i++) {
+      const event = random.below(5);
+      if (event === 0) isAsked = !isAsked;
+      else if (event === 1 && world.promote !== undefined) podHasLapsed = true;
+      // The kubelet updates the file late.
+      else if (event === 2 && world.promote === undefined) podHasLapsed = false;
+      else if (event === 3) [world.promote, podHasLapsed] = [undefined, false];
+      hasLapsed = podHasLapsed || (hasLapsed && isAsked);
+      world.report = { state: "Following", ...(podHasLapsed && { promotionLapsed: true }) };
+      world.ask(isAsked ? promoted("IfSourceStopped") : following);
+      const wanted = isAsked && !hasLapsed ? "IfSourceStopped" : undefined;
+      assert.equal(world.promote, wanted, `seed ${seed}, event ${i}`);
+    }
+  }
 });
 
 test("other settings replace the Job, and only another source the volume", () => {

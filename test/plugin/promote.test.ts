@@ -19,7 +19,7 @@ const standbyWith = (standby: object) => ({
 
 /** The cluster has the next of `states` after each pause. `printed` is the output before the write. */
 async function promote(flags: string, ...states: object[]) {
-  const result = { text: "", printed: "", written: undefined as unknown };
+  const result = { text: "", printed: "", written: undefined as unknown, patches: [] as object[] };
   let seconds = 0;
   const after = (_ms: number, wake: () => void): (() => void) => {
     seconds++;
@@ -33,6 +33,7 @@ async function promote(flags: string, ...states: object[]) {
     }),
     list: async () => ({ items: [] }),
     async patch(_kind: unknown, _namespace: string, _name: string, body: { spec: object }) {
+      result.patches.push({ seconds, ...body.spec });
       Object.assign(result, { written: body.spec, printed: result.text });
       return body;
     },
@@ -114,4 +115,34 @@ test("a pair's side gets a consent and becomes the primary", async () => {
 test("--force in a pair says how long the old side takes writes", async () => {
   const { text } = await promote("--force", { ...standbyWith(held), spec: { pair } });
   assert.match(text, /shop\/a runs, it takes writes until its own spec.pair.primary/);
+});
+
+const lapsed = { ...held, promotionLapsed: true };
+const asking = (promote: string | null) => ({ bootstrap: { restore: { standby: { promote } } } });
+
+test("a lapsed request is withdrawn, and made again once the operator has seen that", async () => {
+  const consent = "promote-01234567";
+  for (const [before, after, withdrawal, request] of [
+    [asking("IfSourceStopped"), { bootstrap: { restore } }, asking(null), asking("IfSourceStopped")],
+    [{ pair: { ...pair, consent } }, { pair }, { pair: { consent: null } }, { pair: { primary: "dr/a", consent } }],
+  ]) {
+    const stale = { ...standbyWith(lapsed), spec: before };
+    const settled = { ...standbyWith(held), spec: after };
+    const { code, patches } = await promote("", stale, { ...stale, spec: after }, settled);
+    assert.equal(code, 0);
+    assert.deepEqual(patches[0], { seconds: 0, ...withdrawal });
+    assert.deepEqual(patches[1], { seconds: 2, ...request });
+
+    const putBack = await promote("", stale);
+    assert.deepEqual([putBack.code, putBack.patches.length], [1, 1]);
+    assert.match(putBack.text, /from Git/);
+  }
+});
+
+test("--wait fails as soon as its request has lapsed", async () => {
+  const spec = asking("IfSourceStopped");
+  const states = [held, lapsed].map((it) => ({ ...standbyWith(it), spec }));
+  const { code, text } = await promote("--wait", ...states);
+  assert.equal(code, 1);
+  assert.doesNotMatch(text, /timed out/);
 });

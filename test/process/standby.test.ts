@@ -12,6 +12,7 @@ import {
   renameSync,
   rmSync,
   statfsSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -63,6 +64,49 @@ test("a standby waits for the archive, survives kills, and is promoted once the 
   const again = await stack.use(new Standby(cluster, seed.flags)).job.ended;
   assert.deepEqual(again.report?.reached, report.reached);
   await seed.assertHas(wanted);
+});
+
+test("a request that the source has outlived lapses, and one from before the start promotes after a loss", async () => {
+  const random = seededRandom(3);
+  await using cluster = await startCluster(1, withV2);
+  await using stack = new AsyncDisposableStack();
+  const archiver = stack.use(new Archiver(cluster.flags));
+  await archiver.complete();
+  const seed = await newSeed(cluster);
+  const file = join(cluster.folder, "promote");
+  const startWithRequest = (ageMs: number): Standby => {
+    writeFileSync(file, "IfSourceStopped");
+    const time = new Date(Date.now() - ageMs);
+    utimesSync(file, time, time);
+    return stack.use(new Standby(cluster, seed.flags));
+  };
+  const followWrites = async (standby: Standby): Promise<void> => {
+    await standby.says("its data", (it) => it.state !== "Loading" && it.revision);
+    await work(cluster, random);
+    const { revision } = await stateOf(cluster.members[0]!);
+    await standby.says("the last write", (it) => it.revision === revision);
+  };
+
+  // A standby that is stopped beside a live source leaves no request for the next one.
+  const stopped = startWithRequest(0);
+  await followWrites(stopped);
+  await followWrites(stopped);
+  assert.ok(existsSync(file), "a new request waits for the source to stop");
+  stopped.job.child.kill("SIGTERM");
+  await stopped.job.ended;
+  assert.ok(!existsSync(file), stopped.log);
+
+  const waiting = startWithRequest(3_600_000);
+  await followWrites(waiting);
+  await until("the request to lapse", () => !existsSync(file));
+  await archiver.stop("SIGKILL");
+  await waiting.says("a silent source", (it) => it.source === "Silent" && it.state === "Following");
+  assert.match(waiting.log, /lapsed.*write IfSourceStopped/);
+  await waiting[Symbol.asyncDispose]();
+
+  const { report, log } = await startWithRequest(3_600_000).job.ended;
+  assert.equal(report?.outcome, "Succeeded", log);
+  await seed.assertHas(await stateOf(cluster.members[0]!));
 });
 
 test("a standby reloads after a mismatch and a hole, follows an emptied source only when told, and needs Force without a storage", async () => {

@@ -155,7 +155,7 @@ export const backupCommands = {
       dataDir,
       flag(
         "--promote-file=FILE",
-        "write IfSourceStopped or Force into this file to promote. IfSourceStopped waits while the archive still grows. `TakeOver ID` waits for that handover. The promotion deletes the file",
+        "write IfSourceStopped or Force into this file to promote. IfSourceStopped waits while the archive still grows, and lapses if it still does after five minutes. `TakeOver ID` waits for that handover. A promotion or a lapse deletes the file",
       ),
       flag("--interval=DURATION", "look for new segments this often, from 1s to 1h (default 10s)"),
       ...choiceFlags,

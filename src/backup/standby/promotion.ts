@@ -33,12 +33,20 @@ export class PromotionFile implements Disposable {
    */
   #emptyMs: number | undefined;
   #hadText = false;
+  /** Identifies the file's IfSourceStopped. Writing the file again makes a new request. */
+  #request: string | undefined;
+  /** When that request was made, by performance.now(). */
+  #requestedAt = 0;
+  /** The file holds a request that has lapsed, and could not be deleted. Nothing is asked then. */
+  hasLapsed = false;
 
-  constructor(path: string, member: string) {
+  constructor(path: string, member: string, nowMs: number) {
     this.#member = member;
     this.#path = path;
     this.#emptyMs = modifiedMsOf(path);
     this.#read();
+    // A restart must not renew a request. A wrong clock can only make it lapse earlier.
+    this.#requestedAt -= Math.max(0, nowMs - (modifiedMsOf(path) ?? nowMs));
     this.#timer = setInterval(() => this.#read(), pollMs);
   }
 
@@ -68,10 +76,30 @@ export class PromotionFile implements Disposable {
     const touchedMs = text === "" ? modifiedMsOf(this.#path) : undefined;
     if (touchedMs !== undefined && touchedMs !== this.#emptyMs)
       this.problem ??= `${this.#path} is empty. ${advice}`;
-    this.asked = asked;
-    if (JSON.stringify([asked, this.awaited]) === before) return;
+    const request = asked === "IfSourceStopped" ? `${modifiedMsOf(this.#path)}` : undefined;
+    if (request !== this.#request) {
+      this.#request = request;
+      this.#requestedAt = performance.now();
+      this.hasLapsed = false;
+    }
+    this.asked = this.hasLapsed ? undefined : asked;
+    if (JSON.stringify([this.asked, this.awaited]) === before) return;
     this.#changed.abort();
     this.#changed = new AbortController();
+  }
+
+  /**
+   * Ends an IfSourceStopped that was requested before `at`, by performance.now(). Returns what the
+   * user must know, or undefined if there is no such request.
+   */
+  lapseIfBefore(at: number): string | undefined {
+    // The user may just have written Force.
+    this.#read();
+    if (this.asked !== "IfSourceStopped" || this.#requestedAt >= at) return undefined;
+    this.hasLapsed = true;
+    const leftOver = consumePromotionFile(this.#path);
+    this.#read();
+    return `${leftOver} To ask again, write IfSourceStopped into ${this.#path}.`.trim();
   }
 
   [Symbol.dispose](): void {

@@ -25,6 +25,7 @@ import type { JobReport } from "../types.ts";
 import { sleepUnlessAborted } from "../wake.ts";
 import { afterFailure, type Decision, decide, isFinalPoll, type RoundFacts } from "./decision.ts";
 import { Follower } from "./follower.ts";
+import { SourceGrowth } from "./growth.ts";
 import { type Missed, MissedWrites } from "./missed.ts";
 import {
   consumePromotionFile,
@@ -43,6 +44,11 @@ type StandbyJob = Job & { readonly destination: ImpatientDestination };
 
 /** A storage retries for minutes, and the status must not wait for that. */
 const slowStorageMs = 15_000;
+/**
+ * How long the source may go on archiving after IfSourceStopped. That leaves time to stop it. A
+ * request that stayed longer would promote the standby at any later pause of the archiver.
+ */
+const requestLifeMs = 5 * 60_000;
 const storageFailures = [
   "DestinationUnreachable",
   "DestinationFailed",
@@ -63,7 +69,7 @@ export async function standby(
   });
   if (earlier !== undefined) return promoted(earlier);
   const takeoverChecks = new TakeoverChecks(options, machine, given.signal);
-  using file = new PromotionFile(options.promoteFile, options.name);
+  using file = new PromotionFile(options.promoteFile, options.name, given.nowMs());
   // Under Force, the standby gives up on a silent storage after a few seconds. Without a state to
   // promote, that would only begin the download again.
   const isHurried = (): boolean => file.asked === "Force" && replica.hasState;
@@ -78,6 +84,8 @@ export async function standby(
     const report = await finishMember(options, await run.untilPromoted(), job, machine);
     return promoted({ ...report, ...(run.claimed && { claimed: run.claimed }) });
   } catch (error) {
+    // A standby that is stopped beside a live source must leave no request for the next one.
+    if (given.signal.aborted) run.lapseRequest(0);
     throw asArchiveError(error, job.signal);
   } finally {
     clearInterval(timer);
@@ -86,8 +94,8 @@ export async function standby(
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
-const summaryOf = ({ state, problem, source, lacks }: StandbyStatus): string =>
-  `${state} ${source} ${problem} ${lacks}`;
+const summaryOf = ({ state, problem, source, lacks, promotionLapsed }: StandbyStatus): string =>
+  `${state} ${source} ${problem} ${lacks} ${promotionLapsed}`;
 
 function reachedBy({ replay, metadata }: LoadedState): ReachedPoint {
   const { index, revision } = replay.position;
@@ -104,6 +112,7 @@ class StandbyRun {
   readonly #follower: Follower;
   readonly #takeover: Takeover;
   readonly #missedWrites: MissedWrites;
+  readonly #growth = new SourceGrowth();
   /**
    * The stored writes that a promotion would leave behind. Undefined until a round has ended with a
    * state. A failure of the storage keeps the last result.
@@ -166,7 +175,10 @@ class StandbyRun {
       const { changed } = this.#file;
       const begunAt = performance.now();
       const notes = await this.#round(begunAt);
-      if (notes === undefined) await this.#findMissed(begunAt);
+      if (notes === undefined) {
+        this.#watchSource(begunAt);
+        await this.#findMissed(begunAt);
+      }
       this.#polledAt = begunAt;
       this.#isPromoting = notes !== undefined;
       this.#isWaiting = replica.loaded === undefined;
@@ -182,6 +194,23 @@ class StandbyRun {
       await sleepUnlessAborted(Math.max(0, wakeAt - performance.now()), job.signal, changed);
       throwIfInterrupted(job.signal);
     }
+  }
+
+  #watchSource(polledAt: number): void {
+    const { loaded } = this.#replica;
+    if (loaded === undefined || this.#isStorageFailing) return;
+    this.#growth.note(polledAt, this.#view.endsOf(loaded.metadata.history));
+    this.lapseRequest(requestLifeMs);
+  }
+
+  /** Ends a waiting IfSourceStopped, if the source was still alive `lifeMs` after it. */
+  lapseRequest(lifeMs: number): void {
+    if (this.#isPromoting) return;
+    const advice = this.#file.lapseIfBefore(this.#growth.aliveAt - lifeMs);
+    if (advice === undefined) return;
+    this.#job.logger.warn("the promotion has lapsed, because the source went on archiving", {
+      advice,
+    });
   }
 
   #intervalMs(): number {
@@ -382,7 +411,11 @@ class StandbyRun {
     const follower = this.#follower;
     const { loaded } = this.#replica;
     const problem = this.#firstProblem();
-    const always = { state: this.#state(), ...(problem !== undefined && { problem }) };
+    const always: StandbyStatus = {
+      state: this.#state(),
+      ...(problem !== undefined && { problem }),
+      ...(this.#file.hasLapsed && { promotionLapsed: true }),
+    };
     if (loaded === undefined) return always;
     const { history, timeMs, provenTime } = loaded.metadata;
     const nowMs = this.#job.nowMs();

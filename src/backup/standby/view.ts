@@ -143,6 +143,11 @@ export class ArchiveView {
     return this.#deadlines.untilAt(this.#watched(id));
   }
 
+  /** The last stored time of each history that `aliveUntilAt` counts. */
+  endsOf(id: string): Map<string, number> {
+    return new Map(this.#watched(id).map((it) => [it.id, this.endMs([it.id])]));
+  }
+
   /** The latest deadline for the next segment of these histories, by their own clocks. */
   deadlineMs(ids: readonly string[]): number {
     return Math.max(0, ...ids.map((id) => this.#lastSegments.get(id)?.dueMs ?? 0));

@@ -71,6 +71,8 @@ export class PairSite extends Site {
   claimJob: ObservedStandaloneJob | undefined;
   /** Whether IfSourceStopped promotes. */
   isSourceStopped = false;
+  /** The standby's pod reports that the source has outlived its request. */
+  isOutlived = false;
   /** By token: when a claim last succeeded, and where. */
   readonly confirmed = new Map<string, { readonly atMs: number; readonly bucket: Bucket }>();
   /** By the Job's field, or its member. */
@@ -208,7 +210,7 @@ export class PairSite extends Site {
         schedules: this.hasSchedule ? [this.schedule] : [],
       },
       ...(awaitsSource && {
-        standby: { ...seen.standby, report: { state: "AwaitingConsent", revision: 1 } },
+        standby: { ...seen.standby, report: this.isOutlived ? { state: "Following", revision: 1, promotionLapsed: true } : { state: "AwaitingConsent", revision: 1 } },
       }),
       ...(seen.standby &&
         !this.#reach(this.bucket, "standby") && {

@@ -164,6 +164,38 @@ test("after a promotion, the lost side follows, also from the first day's manife
   await drill(pair, b);
 });
 
+test("a lapsed consent stays in Git without effect, and works once it is removed and set again", async () => {
+  const pair = await started();
+  const standby = pair.site(b);
+  const consent = consentFor("promote", standby.cluster);
+  const ask = (more = {}): void => pair.apply(b, { pair: { ...manifest(b).pair, ...more } });
+  standby.isOutlived = true;
+  ask({ consent });
+  await pair.settle();
+  assert.match(standby.says("Ready"), /lapsed.*remove spec.pair.consent/s);
+  // The source's archiver pauses.
+  standby.isOutlived = false;
+  standby.isSourceStopped = true;
+  await pair.settle();
+  assert.deepEqual([pair.site(a).serves, standby.serves], [true, false]);
+
+  pair.delete(a);
+  for (const more of [{}, { consent }]) {
+    ask(more);
+    await pair.settle();
+  }
+  assert.ok(standby.serves);
+});
+
+test("a lapsed consent does not hold back a switchover", async () => {
+  const pair = await started();
+  const consent = consentFor("promote", pair.site(b).cluster);
+  pair.site(b).isOutlived = true;
+  pair.sync(b, { consent });
+  await pair.assertServedBy(b);
+  assert.equal(pair.site(b).cluster.status?.standby, undefined);
+});
+
 test("the consent to force works once", async () => {
   const pair = await started();
   pair.delete(a);

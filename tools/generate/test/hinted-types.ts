@@ -241,6 +241,7 @@ export type EtcdCluster_status_standby = NoMismatch<Mismatch<ClusterStandby, {
   readonly lagSeconds?: number;
   readonly source?: "Live" | "Silent";
   readonly growsUntil?: string;
+  readonly promotionLapsed?: boolean;
   readonly provenTime?: string;
 }>>;
 

@@ -684,8 +684,8 @@ export interface StandbySpec {
   readonly replaces?: string;
   /**
    * Replays the rest of the log and starts the members. IfSourceStopped waits while the archive
-   * still grows. Force does not, so writes to a source that still runs are lost. A new cluster must
-   * not have this field yet.
+   * still grows, and lapses if it still does after five minutes. Force does not wait, so writes to
+   * a source that still runs are lost. A new cluster must not have this field yet.
    */
   readonly promote?: "IfSourceStopped" | "Force";
 }
@@ -800,7 +800,10 @@ export interface BootstrapRestore {
 export interface QuorumRecovery {
   /** The current value of status.incident.id. */
   readonly incident: string;
-  /** The member whose disk is kept. The default is the member with the longest log on its disk. */
+  /**
+   * The member whose disk is kept, even if an archive or a backup has later writes. The default is
+   * the member with the longest log on its disk.
+   */
   readonly survivor?: string;
 }
 

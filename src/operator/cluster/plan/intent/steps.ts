@@ -8,7 +8,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { editRemedy, isClosed, isHandedOver, usedTakeOver } from "../../../types/index.ts";
+import { editRemedy, hasLapsedPromotion, isClosed, isHandedOver, usedTakeOver } from "../../../types/index.ts";
 import type { Observed } from "../../observe/types.ts";
 import type { StepsIntent } from "./types.ts";
 
@@ -34,7 +34,8 @@ export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent
     restore: bootstrap?.restore,
     source: bootstrapSource,
     import: bootstrap?.import,
-    promote,
+    // A pair needs the field as it is, and leaves out a lapsed request itself.
+    promote: cluster.spec.pair === undefined && hasLapsedPromotion(cluster) ? undefined : promote,
     takeOver: hasUsedTakeOver ? undefined : takeOver,
     hasUsedTakeOver,
     handover: handover && {

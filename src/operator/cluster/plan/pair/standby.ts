@@ -14,10 +14,13 @@ import {
   type ClusterStandby,
   commandRemedy,
   consentRemedy,
+  editRemedy,
   explain,
+  hasLapsedPromotion,
   hasSucceeded,
   type MessageLine,
   manualRemedy,
+  promotionFields,
   releaseWith,
   repairRemedy,
   sideOf,
@@ -125,15 +128,23 @@ function annotatePod(facts: Facts): Plan | undefined {
 }
 
 /**
- * For status.standby. Without a report from the pod, the last values stay, apart from those that
- * are soon outdated.
+ * For status.standby. A lapse stays while the spec has the request, so that no new pod gets it. It
+ * also stays while the pod reports it, because that pod would not notice a new request.
  */
 export function standbyStatus(facts: Facts): ClusterStandby | undefined {
+  const reported = reportedStatus(facts);
+  return reported && hasLapsedPromotion(facts.cluster)
+    ? { ...reported, promotionLapsed: true }
+    : reported;
+}
+
+/** Without a report from the pod, the last values stay, apart from those that are soon outdated. */
+function reportedStatus(facts: Facts): ClusterStandby | undefined {
   const transition = standbyTransition(facts);
   if (transition === undefined) return undefined;
   const { report, reportedAt } = facts.observed.standby ?? {};
   if (report === undefined) {
-    const { problem: _p, lagSeconds: _l, source: _s, ...last } = facts.status.standby ?? {};
+    const { problem: _p, lagSeconds: _l, source: _s, promotionLapsed: _a, ...last } = facts.status.standby ?? {};
     const hasEnded = hasSucceeded(facts.members.find((it) => it.name === transition.seed)?.job);
     return { ...last, state: hasEnded ? "Promoting" : "Starting" };
   }
@@ -217,7 +228,8 @@ function historyChoices({ observed, intent }: Facts): MessageLine[] {
  * The wait for each state of the standby. Only the messages for loading and promoting have figures,
  * because NoProgress detects a standstill by an unchanged message.
  */
-function waitIn(facts: Facts, { state, revision }: ClusterStandby, job: string): Plan {
+function waitIn(facts: Facts, status: ClusterStandby, job: string): Plan {
+  const { state, revision } = status;
   const at = revision === undefined ? "" : `, at revision ${revision}`;
   if (state === "Loading") {
     const wait = waitPlan("Standby", `Job ${job} loads the source's data${at}`, 2_000);
@@ -225,6 +237,8 @@ function waitIn(facts: Facts, { state, revision }: ClusterStandby, job: string):
   }
   if (state === "Failing")
     return waitPlan("Standby", `Job ${job} cannot follow the archive`, 5_000);
+  if (state !== "Promoting" && status.promotionLapsed && promotionFields(facts.cluster).length > 0)
+    return { reason: "AwaitingConsent", ...lapseAdvice(facts), busy: false, requeueMs: 2_000 };
   if (state === "AwaitingConsent" && facts.intent.promote === "IfSourceStopped") {
     return {
       ...waitPlan("AwaitingConsent", "", 2_000),
@@ -281,8 +295,25 @@ function consentAdvice(facts: Facts): Advice {
   const force = commandRemedy(sideOf(facts.cluster), ["promote", "--force"], "those writes");
   return explain(
     `the archive of ${sourceName(facts)} still grows, so that cluster may be serving`,
+    "The request lapses if the archive still grows five minutes after it",
     advise`Stop it, and the promotion goes on by itself after status.standby.growsUntil`,
     advise`To stay a standby, ${toStayStandby}`,
     advise`To promote now, ${toForce},\nor ${force}`,
+  );
+}
+
+function lapseAdvice(facts: Facts): Advice {
+  const fields = promotionFields(facts.cluster);
+  const remove = editRemedy(Object.fromEntries(fields.map((it) => [it, null])));
+  const promote = commandRemedy(
+    sideOf(facts.cluster),
+    ["promote"],
+    "the writes that were not archived",
+  );
+  return explain(
+    `the promotion has lapsed, because ${sourceName(facts)} went on archiving`,
+    "The request has no effect, even if the source stops now",
+    advise`To stay a standby, ${remove}`,
+    advise`To ask again, ${promote}\nWithout the plugin: remove the request, wait until status.standby.promotionLapsed has gone, and set it again`,
   );
 }
