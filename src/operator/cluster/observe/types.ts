@@ -16,7 +16,6 @@ import type {
   Confinement,
   DisruptionBudget,
   EtcdBackup,
-  EtcdBackup,
   EtcdBackupSchedule,
   EtcdCluster,
   FailedRestore,
