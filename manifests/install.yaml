@@ -3003,8 +3003,8 @@ spec:
                               pattern: '^[0-9a-f]{1,16}$'
                             promote:
                               description: >-
-                                Replays the rest of the log and starts the members. IfSourceStopped waits while the archive still grows.
-                                Force does not, so writes to a source that still runs are lost. A new cluster must not have this field yet.
+                                Replays the rest of the log and starts the members. IfSourceStopped waits while the archive still grows, and lapses if it still does after five minutes.
+                                Force does not wait, so writes to a source that still runs are lost. A new cluster must not have this field yet.
                               type: string
                               enum: [IfSourceStopped, Force]
                         ifNoBackup:
@@ -3641,7 +3641,7 @@ spec:
                       minLength: 1
                       maxLength: 64
                     survivor:
-                      description: The member whose disk is kept. The default is the member with the longest log on its disk.
+                      description: The member whose disk is kept, even if an archive or a backup has later writes. The default is the member with the longest log on its disk.
                       type: string
                       minLength: 1
                       maxLength: 63
@@ -4371,6 +4371,7 @@ spec:
                       type: string
                       enum: [Live, Silent]
                     growsUntil: {type: string, format: date-time, description: "Until this time the source counts as alive, even if it archives nothing more."}
+                    promotionLapsed: {type: boolean, description: "The source went on archiving after the request for a promotion, which now has no effect. To ask again, remove the request, and set it once this field has gone."}
                     provenTime: {type: string, format: date-time, description: "The time of the newest backup whose revision and HashKV the standby has matched."}
                 import:
                   description: The progress of spec.bootstrap.import.
