@@ -5,7 +5,8 @@ import { join } from "node:path";
 
 /** Files that RocksDB writes once and never changes: two folders may share them. */
 const writtenOnce = /\.(sst|blob)$/;
-const chunkBytes = 1 << 20;
+/** Each read and write waits for a thread of the pool, so small chunks are slow on a busy machine. */
+const chunkBytesMax = 16 << 20;
 
 /**
  * Clones the closed engine `from` into `to`, which must not exist. Data files are hard-linked if
@@ -27,12 +28,14 @@ export async function cloneRocksEngine(from: string, to: string): Promise<void> 
 /** Node's copyFile calls fchown, for which systemd kills a unit with SystemCallFilter=~@privileged. */
 async function copyDurably(source: string, target: string): Promise<void> {
   await using from = await open(source, "r");
-  await using to = await open(target, "wx", (await from.stat()).mode);
-  const chunk = Buffer.allocUnsafeSlow(chunkBytes);
-  for (;;) {
-    const { bytesRead } = await from.read(chunk);
+  const { mode, size } = await from.stat();
+  await using to = await open(target, "wx", mode);
+  const chunk = Buffer.allocUnsafeSlow(Math.min(size, chunkBytesMax));
+  // What a short write leaves is read again.
+  for (let position = 0; ;) {
+    const { bytesRead } = await from.read(chunk, { position });
     if (bytesRead === 0) break;
-    await to.appendFile(chunk.subarray(0, bytesRead));
+    position += (await to.write(chunk, 0, bytesRead)).bytesWritten;
   }
   await to.sync();
 }

@@ -13,7 +13,7 @@ test("a clone links the tables, and copies the other files with their bytes and 
   const files = {
     "1.sst": randomBytes(9),
     "2.log": randomBytes(0),
-    MANIFEST: randomBytes(2.5 * 2 ** 20),
+    MANIFEST: randomBytes(16.5 * 2 ** 20),
   };
   fs.mkdirSync(from);
   for (const [name, bytes] of Object.entries(files))
