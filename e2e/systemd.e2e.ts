@@ -234,6 +234,8 @@ describe("three members under systemd", () => {
     await m2.run("systemctl stop quoin");
     await m1.run(`${variables}ETCDCTL_ENDPOINTS=https://${m1.address}:2379
       for n in {1..50}; do etcdctl put missed $n; done`);
+    // A running member keeps whole segments of its log. After a restart, it has none before its last cut.
+    for (const machine of [m1, m3]) await machine.run("systemctl restart quoin");
     await m2.run("systemctl start quoin");
     assert.equal(await valueOn(m2, "missed"), "50");
     assert.match(await m2.log("quoin"), /"applied snapshot"/);
