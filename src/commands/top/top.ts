@@ -23,7 +23,6 @@ export const top: LimitsCommand = {
   examples: [
     ["Find the heaviest client", ""],
     ["See which keys the user shop works on", "--client=shop --by=prefix"],
-    ["Find the user behind a label of the metrics", "--client=user-3fa9c2d17b04"],
     ["See who filled the quota ten minutes ago", "--sort=growth --span=1m --ago=10m"],
   ],
   flags: [
