@@ -139,9 +139,9 @@ describe("the plugin and kubectl", { skip: missingTools("newest") }, () => {
 
   test("a switchover reaches and names both contexts", async () => {
     const line = "switchover only-in-staging --to-context=production --to=only-in-production";
-    const { stdout, stderr } = await plugin(line, both());
+    const { stderr } = await plugin(line, both());
     assert.match(stderr, /^Using context staging .*\nUsing context production .*, namespace shop/);
-    assert.match(stdout, /only-in-production in production/);
+    assert.match(stderr, /only-in-production in production is no standby/);
     const overridden = await plugin(`${line} --token=${admin}`, both());
     assert.match(overridden.stderr, /remove --token/);
   });

@@ -90,7 +90,7 @@ export class Kubeconfig {
     if (user["auth-provider"]) {
       return new Login(async () => providerCredential(this.#kubectl, target, flags));
     }
-    if (exec === undefined || hasCertificate) return undefined;
+    if (!exec || hasCertificate) return undefined;
     return new Login((signal) => runLoginProgram(exec, target, { ...this.#options, signal }));
   }
 }

@@ -35,7 +35,7 @@ export interface UserEntry {
   readonly "client-certificate-data"?: string | undefined;
   readonly "client-key"?: string | undefined;
   readonly "client-key-data"?: string | undefined;
-  readonly exec?: LoginProgram | undefined;
+  readonly exec?: LoginProgram | null;
   readonly "auth-provider"?: { readonly config?: { readonly "id-token"?: string } } | undefined;
   readonly as?: string | undefined;
   readonly "as-uid"?: string | undefined;

@@ -107,7 +107,7 @@ function userWith(flags: KubeFlags, stored: UserEntry, absolute: Absolute): User
   const { token, "client-certificate": cert, "client-key": key } = flags;
   const { exec } = stored;
   // A command without a folder is looked up in PATH.
-  const isPath = exec !== undefined && (exec.command.includes("/") || exec.command.includes(sep));
+  const isPath = exec && (exec.command.includes("/") || exec.command.includes(sep));
   return {
     ...stored,
     ...(isPath && { exec: { ...exec, command: absolute(exec.command) ?? "" } }),
