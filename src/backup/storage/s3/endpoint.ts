@@ -5,13 +5,13 @@ import { placeOfCredentials } from "../place.ts";
 
 /** `origin` is the flag or setting that has it. Throws BackupError InvalidConfig. */
 export function checkEndpoint(text: string, origin: string): void {
-  const url = URL.parse(text);
-  // The URL is shown in logs and statuses.
-  if (url?.username || url?.password) {
+  // The URL is shown in logs and statuses. The parser would miss a password that has a slash.
+  if (text.includes("@")) {
     throw invalidFlags(
       `${origin} holds a user name or password; put the credentials into ${placeOfCredentials()}`,
     );
   }
+  const url = URL.parse(text);
   if (url?.protocol !== "http:" && url?.protocol !== "https:") {
     const setting = origin.includes(" ") ? `${origin}, ${text},` : `${origin}=${text}`;
     throw invalidFlags(`${setting} is not a URL such as https://s3.example.com:9000`);
