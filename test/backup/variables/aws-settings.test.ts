@@ -1,7 +1,11 @@
 // Each row without a remark is what the AWS CLI 1.46 sent with the same settings.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { authority, leaf } from "../../../rigs/certificates.ts";
 import type { Variables } from "../../../src/backup/storage/kind.ts";
@@ -82,12 +86,49 @@ test("a profile's role is assumed, and its program is asked", async () => {
   assert.equal((await request(bucket, env)).key, "asked");
 });
 
+test("single sign-on finds its session in the home folder, and trusts the bucket's CAs", async (t) => {
+  using home = mkdtempDisposableSync(join(tmpdir(), "quoin-home-"));
+  const { HOME } = process.env;
+  t.after(() => Object.assign(process.env, { HOME }));
+  const cache = join(home.path, ".aws/sso/cache");
+  mkdirSync(cache, { recursive: true });
+  writeFileSync(
+    join(home.path, ".aws/config"),
+    "[default]\nsso_session = s\nsso_account_id = 1\nsso_role_name = r\n" +
+      "[sso-session s]\nsso_region = us-east-1\nsso_start_url = https://start.test\n",
+  );
+  writeFileSync(
+    join(cache, `${createHash("sha1").update("s").digest("hex")}.json`),
+    JSON.stringify({ accessToken: "fake", expiresAt: "2999-01-01T00:00:00Z" }),
+  );
+  const roleCredentials = {
+    accessKeyId: "of-sso",
+    secretAccessKey: "fake",
+    sessionToken: "fake",
+    expiration: Date.parse("2999-01-01"),
+  };
+  const { cert, key } = leaf(system, { hosts: ["127.0.0.1"] });
+  const portal = await listen(
+    createServer({ cert, key }, (_, response) => response.end(JSON.stringify({ roleCredentials }))),
+  );
+  const env = environment({ ...url, HOME: home.path, AWS_ENDPOINT_URL_SSO: `https://${portal}` });
+  delete process.env["AWS_CONFIG_FILE"];
+  delete process.env["AWS_SHARED_CREDENTIALS_FILE"];
+  assert.equal((await request(bucket, env)).key, "of-sso");
+
+  // The portal is reached as the bucket is, so a bundle replaces the system's CAs for it too.
+  process.env["AWS_CA_BUNDLE"] = fileWith(authority("company").cert);
+  await assert.rejects(request(bucket, env), { message: /certificate/ });
+});
+
 test("a wrong setting is refused by its name, before any request", async () => {
   for (const [variables, config, message] of [
     [{ AWS_PROFILE: "typo", ...keysOf("env") }, "", /"typo" has no settings/],
     [{ AWS_ACCESS_KEY_ID: "id" }, "", /without AWS_SECRET_ACCESS_KEY/],
     [{ AWS_ENDPOINT_URL: "minio:9000" }, "", /^AWS_ENDPOINT_URL=minio:9000 is not a URL/],
     [{}, "[default]\nendpoint_url = http://a:pw@h.test\n", /^endpoint_url(?!.*pw).*password/],
+    [{ AWS_ENDPOINT_URL: "a:pw@h.test:9000" }, "", /^AWS_ENDPOINT_URL(?!.*pw).*password/],
+    [{ AWS_ENDPOINT_URL: "https://a:pw/x@h.test" }, "", /^AWS_ENDPOINT_URL(?!.*pw).*password/],
     [{}, `${plain}services = lost\n`, /\[services lost\]/],
     [{}, style("host"), /addressing_style/],
     [{ AWS_CA_BUNDLE: "/nowhere/ca" }, "", /\/nowhere\/ca cannot be read/],

@@ -195,12 +195,23 @@ const silent = { debug() {}, info() {}, warn() {}, error() {} };
 function clientConfig(options: S3Settings, env: Variables, { idleMs }: Timing) {
   const { endpoint, caFile, profile = "default" } = options;
   const credentials = options.keys ?? staticCredentials(env);
+  const requestHandler = {
+    connectionTimeout: connectMs,
+    socketTimeout: idleMs,
+    // These also serve STS and single sign-on, but not the credential agents of a node or a pod.
+    ...httpAgents(env, caFile === undefined ? undefined : readCa(caFile)),
+  };
   return {
     ...(credentials && { credentials }),
     // With a profile, the SDK leaves the process's keys alone. They may be another storage's.
     profile,
     credentialDefaultProvider: (init: DefaultProviderInit) =>
-      defaultProvider({ ...init, ...filesOf(env), logger: silent }),
+      defaultProvider({
+        ...init,
+        ...filesOf(env),
+        logger: silent,
+        clientConfig: { requestHandler },
+      }),
     ignoreConfiguredEndpointUrls: true,
     region: options.region ?? defaultRegion,
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
@@ -211,11 +222,6 @@ function clientConfig(options: S3Settings, env: Variables, { idleMs }: Timing) {
     responseChecksumValidation: "WHEN_REQUIRED" as const,
     // try() does the retries, because they must obey the abort signal and a time limit.
     maxAttempts: 1,
-    requestHandler: {
-      connectionTimeout: connectMs,
-      socketTimeout: idleMs,
-      // The SDK also uses these for STS, but not for the credential agents of a node or a pod.
-      ...httpAgents(env, caFile === undefined ? undefined : readCa(caFile)),
-    },
+    requestHandler,
   };
 }
