@@ -392,7 +392,7 @@ test("the keys of the request or of its source reach the restore Job and the saf
   }
 });
 
-test("an encrypted source never gets a safety backup in plain text", () => {
+test("an encrypted source needs keys before the safety backup begins", () => {
   const restore = restoreOf({
     phase: "PreFlight",
     targetUID: "u-db",

@@ -137,6 +137,14 @@ test("a plain schedule's storage gets no backup with another cluster's keys", as
   );
 });
 
+test("a restore of a backup from before the end of encryption does not stop the plain schedule", async () => {
+  // The storage would refuse every plain backup after an encrypted safety backup.
+  const source = { location: { ...ours, key: `shop/demo/${file}.age` } };
+  const objects = [schedule({ destination: ours })];
+  const { safety } = await run({ source, ...keysOf("former") }, objects);
+  assert.deepEqual([safety?.destination, safety?.encryption], [ours, undefined]);
+});
+
 test("the safety backup of a restore from the cluster's own backup stays in a storage of its own", async () => {
   const volume = { pvc: { claimName: "c" } };
   const second = { s3: { bucket: "second" } };

@@ -35,9 +35,9 @@ export function safetyStorage(
   const backedUp = backedUpCluster(cluster, source, key);
   const schedules = inOrderOfChoice(observed.schedules ?? []);
   const at = (destination: BackupDestination): SafetyStorage => {
-    // A name's backups in one storage are all encrypted or all plain, so its schedule's keys win.
+    // A storage refuses a plain backup after an encrypted one, so its schedule decides on the keys.
     const writer = schedules.find((it) => isSameFolder(it, destination));
-    const staysPlain = writer !== undefined && !lacksEncryption(writer) && !uri.endsWith(".age");
+    const staysPlain = writer !== undefined && !lacksEncryption(writer);
     const fallback = encryptionOf(restore) ?? (writer ?? schedules[0])?.spec.encryption;
     const encryption = writer?.spec.encryption ?? (staysPlain ? undefined : fallback);
     const lostKeys =
