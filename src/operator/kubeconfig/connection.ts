@@ -18,7 +18,7 @@ import {
   providerCredential,
   runLoginProgram,
 } from "./login.ts";
-import { proxyOf, type KubeTarget, targetOf } from "./target.ts";
+import { type KubeTarget, proxyOf, targetOf } from "./target.ts";
 
 export interface KubeConnection {
   readonly access: KubeAccess;

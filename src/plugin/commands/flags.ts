@@ -224,7 +224,10 @@ export const commandFlags = {
   top: [output, login],
   recover: [
     flag("--incident=ID", "consent to the recovery; writes can be lost"),
-    flag("--survivor=MEMBER", "keep this member's disk, even if a backup is newer (default: the longest log)"),
+    flag(
+      "--survivor=MEMBER",
+      "keep this member's disk, even if a backup is newer (default: the longest log)",
+    ),
     ...waiting,
   ],
   /** For restart, move-leader and approve, which have no flags of their own. */

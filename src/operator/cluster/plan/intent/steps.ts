@@ -8,7 +8,13 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { editRemedy, hasLapsedPromotion, isClosed, isHandedOver, usedTakeOver } from "../../../types/index.ts";
+import {
+  editRemedy,
+  hasLapsedPromotion,
+  isClosed,
+  isHandedOver,
+  usedTakeOver,
+} from "../../../types/index.ts";
 import type { Observed } from "../../observe/types.ts";
 import type { StepsIntent } from "./types.ts";
 

@@ -144,7 +144,13 @@ function reportedStatus(facts: Facts): ClusterStandby | undefined {
   if (transition === undefined) return undefined;
   const { report, reportedAt } = facts.observed.standby ?? {};
   if (report === undefined) {
-    const { problem: _p, lagSeconds: _l, source: _s, promotionLapsed: _a, ...last } = facts.status.standby ?? {};
+    const {
+      problem: _p,
+      lagSeconds: _l,
+      source: _s,
+      promotionLapsed: _a,
+      ...last
+    } = facts.status.standby ?? {};
     const hasEnded = hasSucceeded(facts.members.find((it) => it.name === transition.seed)?.job);
     return { ...last, state: hasEnded ? "Promoting" : "Starting" };
   }

@@ -295,7 +295,9 @@ function choose(facts: Facts, transition: Transition): Plan {
     if (refusal !== undefined) return giveUp(facts, transition, refusal);
   }
   const stored = storedBeyond(facts, chosen);
-  const note = stored && `${stored.title} has revision ${stored.revision}, with writes that the recovered data lacks`;
+  const note =
+    stored &&
+    `${stored.title} has revision ${stored.revision}, with writes that the recovered data lacks`;
   const message = `keeping ${chosen.name} (${logPositionText(chosen)}) ${comparison(chosen, disks)}; ${outcomes(members.filter((it) => it.name !== chosen.name))}${volumesText(facts, chosen)}`;
   return latchPhase(
     facts,
