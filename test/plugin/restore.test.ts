@@ -32,6 +32,12 @@ async function requested(given: object): Promise<EtcdRestore["spec"] | undefined
   return made?.spec;
 }
 
+test("--skip-safety-backup is for a restore in place", async () => {
+  const flags = { schedule: "nightly", "skip-safety-backup": true } as const;
+  assert.deepEqual((await requested(flags))?.safetyBackup, { skip: true });
+  await assert.rejects(requested({ ...flags, "in-place": false }), /remove --skip-safety-backup/);
+});
+
 test("--lineage and --source-cluster choose in a schedule's storage, with its keys and identity", async () => {
   const schedule = "nightly";
   assert.deepEqual(await requested({ schedule, lineage: "l" }), {

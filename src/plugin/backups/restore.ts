@@ -54,6 +54,8 @@ export async function restore(line: CommandLine, context: CommandContext): Promi
   const { api, namespace, clock, stdout } = context;
   const { cluster, flags, timeoutMs } = line;
   if (flags.cancel) return cancel(line, context);
+  if (flags["skip-safety-backup"] && !flags["in-place"])
+    throw new UsageError("remove --skip-safety-backup: only a restore --in-place takes one");
   const wanted = readTarget(flags, context);
   const decryption = await decryptionOf(flags, context);
   const source = { ...(await sourceOf(line, context)), ...wanted };
@@ -291,7 +293,8 @@ function inPlace(
     );
   }
   const consent = named !== undefined && !isOwnName(target, named) && { sourceCluster: named };
-  return { mode: "InPlace", clusterRef: { name: cluster }, ...settings, ...consent };
+  const safety = flags["skip-safety-backup"] && { safetyBackup: { skip: true } };
+  return { mode: "InPlace", clusterRef: { name: cluster }, ...settings, ...consent, ...safety };
 }
 
 /** Prepares a copy of --like or of the backed-up cluster. Undefined if the latter is gone or unknown. */
@@ -339,7 +342,7 @@ async function readSourceObject(
   return readNamed<EtcdBackup | EtcdBackupSchedule>(kind, name, context);
 }
 
-/** Rewrites a message of the operator or its Jobs, so that it names --identity and --source-cluster in place of their fields. */
+/** Rewrites a message of the operator or its Jobs, so that it names this command's flags in place of their fields. */
 export const inFlagTerms = (message: string): string =>
   message
     .replace(
@@ -347,6 +350,7 @@ export const inFlagTerms = (message: string): string =>
       "to a Secret, and name that in",
     )
     .replace(/(spec\.)?encryption\.identitySecretRef/g, "--identity=SECRET")
+    .replaceAll("spec.safetyBackup.skip.", "--skip-safety-backup.")
     .replaceAll("spec.sourceCluster: ", "--source-cluster=")
     .replaceAll("source.location.cluster: ", "--source-cluster=")
     .replaceAll("source.history: ", "--history=");

@@ -156,6 +156,7 @@ export const commandFlags = {
     ),
     flag("--to-revision=N", "", { hidden: true }),
     flag("--in-place", "replace the data of the existing CLUSTER"),
+    flag("--skip-safety-backup", "with --in-place, take no backup of the present data first"),
     ...waiting,
     flag("--cancel", "stop the running restore in place, unless it has reached Switching"),
     objectName("EtcdRestore"),

@@ -84,7 +84,8 @@ async function run(spec: Partial<EtcdRestore["spec"]>, objects: KubeObject[], st
     if (make?.kind === "Job") {
       const [, asked] = /--cluster=([\w/]+)/.exec(JSON.stringify(make)) ?? [];
       const digest = make.metadata.annotations?.["quoin.dev/template"];
-      const report = success({ key: `${asked}/${file}`, startTime: timeText(nowMs) });
+      const lineage = JSON.stringify(make).includes("namesake") ? "unrelated" : "lin";
+      const report = success({ key: `${asked}/${file}`, lineage, startTime: timeText(nowMs) });
       lookUpJob = { digest, controlled: true, idleMs: 0, state: "complete", report };
     } else if (status.phase !== "PreFlight") {
       return { ...status, safety: (make as EtcdBackup | undefined)?.spec };
@@ -118,7 +119,8 @@ test("the other side of a pair needs no consent", async () => {
 
 test("a cluster without a schedule gets no safety backup in a storage that may be another's", async () => {
   const snapshot = { source: { location: { ...theirs, key: "old/2026/etcd.db" } } };
-  for (const spec of [{ sourceCluster: "shop/payments" }, snapshot]) {
+  const namesake = { source: { location: { s3: { bucket: "namesake" } } } };
+  for (const spec of [{ sourceCluster: "shop/payments" }, snapshot, namesake]) {
     const failed = await run(spec, theirObjects);
     assert.deepEqual([failed.phase, failed.safety], ["Failed", undefined]);
     const outcome = (safetyBackup: object) => run({ ...spec, safetyBackup }, theirObjects);

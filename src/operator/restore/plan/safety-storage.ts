@@ -6,6 +6,7 @@ import {
   backedUpCluster,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  type EtcdRestore,
   evidenceOfField,
   isOwnName,
   type KubeObject,
@@ -55,8 +56,8 @@ export function safetyStorage(
     // A location may name the storage of a namesake in another Kubernetes, and an operator before
     // 0.17 has put safety backups into any source's storage.
     const isChosenForIt = sourceObject !== undefined && !isSafetyBackup(sourceObject);
-    if ((isChosenForIt || schedules.length === 0) && backedUp === sideOf(cluster))
-      return at(ofSource);
+    const isOnlyStorage = schedules.length === 0 && !isOfNamesake(restore, cluster);
+    if ((isChosenForIt || isOnlyStorage) && backedUp === sideOf(cluster)) return at(ofSource);
   }
   const [schedule] = schedules;
   if (schedule === undefined) return undefined;
@@ -65,6 +66,12 @@ export function safetyStorage(
   if (!lacksEncryption(schedule)) return { destination, encryption, job: ownJob };
   const keys = restore.spec.encryption;
   return { destination, encryption: keys, job: ownJob, lostKeys: keys ? undefined : schedule };
+}
+
+/** Whether the lookup has found a backup of an unrelated cluster that has the same name. */
+function isOfNamesake(restore: EtcdRestore, { status }: EtcdCluster): boolean {
+  const own = [status?.lineage, ...(status?.ancestors ?? [])];
+  return restore.status?.source?.lineages?.every((it) => !own.includes(it)) ?? false;
 }
 
 const storagesOf = ({ spec }: EtcdBackupSchedule): BackupDestination[] =>
