@@ -189,7 +189,9 @@ test("a pod gets a request only while it has not lapsed, whatever the order of e
   for (let seed = 1; seed <= 20; seed++) {
     const random = seededRandom(seed);
     const world = new StandbyWorld();
-    let [isAsked, hasLapsed, podHasLapsed] = [false, false, false];
+    let isAsked = false;
+    let hasLapsed = false;
+    let podHasLapsed = false;
     for (let i = 0; i < 30; i++) {
       const event = random.below(5);
       if (event === 0) isAsked = !isAsked;

@@ -123,8 +123,18 @@ const asking = (promote: string | null) => ({ bootstrap: { restore: { standby: {
 test("a lapsed request is withdrawn, and made again once the operator has seen that", async () => {
   const consent = "promote-01234567";
   for (const [before, after, withdrawal, request] of [
-    [asking("IfSourceStopped"), { bootstrap: { restore } }, asking(null), asking("IfSourceStopped")],
-    [{ pair: { ...pair, consent } }, { pair }, { pair: { consent: null } }, { pair: { primary: "dr/a", consent } }],
+    [
+      asking("IfSourceStopped"),
+      { bootstrap: { restore } },
+      asking(null),
+      asking("IfSourceStopped"),
+    ],
+    [
+      { pair: { ...pair, consent } },
+      { pair },
+      { pair: { consent: null } },
+      { pair: { primary: "dr/a", consent } },
+    ],
   ]) {
     const stale = { ...standbyWith(lapsed), spec: before };
     const settled = { ...standbyWith(held), spec: after };

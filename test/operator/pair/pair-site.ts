@@ -210,7 +210,12 @@ export class PairSite extends Site {
         schedules: this.hasSchedule ? [this.schedule] : [],
       },
       ...(awaitsSource && {
-        standby: { ...seen.standby, report: this.isOutlived ? { state: "Following", revision: 1, promotionLapsed: true } : { state: "AwaitingConsent", revision: 1 } },
+        standby: {
+          ...seen.standby,
+          report: this.isOutlived
+            ? { state: "Following", revision: 1, promotionLapsed: true }
+            : { state: "AwaitingConsent", revision: 1 },
+        },
       }),
       ...(seen.standby &&
         !this.#reach(this.bucket, "standby") && {
