@@ -9,6 +9,7 @@ import {
   callFitMember,
   type LimitsCommand,
   type LimitsContext,
+  opaqueLabels,
   shownName,
 } from "./limits/command.ts";
 import { bytesLimit, countLimit, limitOf } from "./limits/flags.ts";
@@ -34,9 +35,12 @@ const set: LimitsCommand = {
   parse: (flags, user) => {
     const cap = { user: checked(user), ...limitsOf(flags), reportOnly: flags.bool("report-only") };
     return async (context) => {
+      const warning = await warningFor(user, context);
+      // A user may really have such a name, and then there is no warning.
+      if (warning !== undefined && opaqueLabels.user.test(user))
+        throw new UsageError(`name the user, and not its label: top --client=${user} finds it`);
       await callCaps(context, cap);
       print([cap], context);
-      const warning = await warningFor(user, context);
       if (warning !== undefined) context.out.error(`Warning: ${warning}\n`);
     };
   },
@@ -102,7 +106,7 @@ async function callCaps(
   return (await callFitMember(context, tooOld, (options) => client.caps(cap, options))).caps;
 }
 
-/** The cap is stored by now, so a failure of this check is no failure of the command. */
+/** A cap needs no existing user, so a failure of this check is no failure of the command. */
 async function warningFor(
   user: string,
   { client, signal }: LimitsContext,

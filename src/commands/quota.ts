@@ -9,7 +9,12 @@ import { quotaPrefixProblem } from "../lib/keys/quota-prefix.ts";
 import { goQuote } from "../lib/text/go-quote.ts";
 import { binarySize } from "../lib/text/sizes.ts";
 import { table } from "../lib/text/table.ts";
-import { callFitMember, type LimitsCommand, type LimitsContext } from "./limits/command.ts";
+import {
+  callFitMember,
+  type LimitsCommand,
+  type LimitsContext,
+  opaqueLabels,
+} from "./limits/command.ts";
 import { bytesLimit, countLimit } from "./limits/flags.ts";
 import { bytesField, jsonLine, plural, shownKey } from "./print/index.ts";
 
@@ -38,6 +43,8 @@ const set: LimitsCommand = {
     flag("--report-only", "count and log the writes over the quota, but do not refuse them"),
   ],
   parse: (flags, prefix) => {
+    if (opaqueLabels.prefix.test(prefix))
+      throw new UsageError(`name the prefix, and not its label ${prefix}: quota list shows both`);
     const limits = { bytes: bytesLimit(flags, "bytes"), keys: countLimit(flags, "keys") };
     const rule = { ...nameOf(flags, prefix), ...limits, reportOnly: flags.bool("report-only") };
     if (limits.bytes + limits.keys === 0) throw new UsageError("give --bytes, --keys or both");

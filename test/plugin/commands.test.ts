@@ -249,7 +249,7 @@ test("version shows what it can read", async () => {
   const partial = await quoin("version orders", { list });
   assert.match(partial.text, /^member +shop\/orders-b2c4d +0\.3\.0/m);
   assert.match(partial.errors, /cannot .*operator's version/);
-  const alone = await quoin(`version --kubeconfig=${import.meta.dirname}/absent`);
+  const alone = await quoin(`version --kubeconfig=${import.meta.filename}`);
   assert.deepEqual([partial.code, alone.code, alone.text.includes(quoinVersion)], [0, 0, true]);
   assert.match(alone.errors, /add kubectl to PATH/);
 });

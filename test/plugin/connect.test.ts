@@ -107,6 +107,11 @@ test("without kubectl, the operator reads one file, and merges none", async () =
   assert.throws(() => merging.connect(), /add kubectl to PATH/);
 });
 
+test("a missing --kubeconfig is named", () => {
+  const kubeconfig = new Kubeconfig({ env: withoutKubectl, signal, file: "mistyped.yaml" });
+  assert.throws(() => kubeconfig.connect(), /--kubeconfig.*mistyped.yaml/);
+});
+
 test("a pod without a kubeconfig uses its own account, and needs no kubectl", () => {
   write("pod/var/run/secrets/kubernetes.io/serviceaccount/token", "token");
   write("pod/var/run/secrets/kubernetes.io/serviceaccount/namespace", "system");

@@ -37,6 +37,9 @@ export interface LimitsCommand {
   readonly parse: (flags: Flags, argument: string) => (context: LimitsContext) => Promise<void>;
 }
 
+/** The forms in which /metrics hides names. */
+export const opaqueLabels = { user: /^user-[0-9a-f]{12}$/, prefix: /^prefix-[0-9a-f]{12}$/ };
+
 /** Any but a plain name is quoted, so that no user looks like a host, like "(others)" or like another user. */
 export const shownName = (name: string): string =>
   /^[a-z_][\w.:@/-]*$/i.test(name) ? name : goQuote(name);

@@ -4,7 +4,12 @@ import { CommandError, exitCode, type Flags, flag, UsageError } from "../../cli/
 import { parseDuration } from "../../lib/text/duration.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
 import { pause } from "../../ports/index.ts";
-import { type LimitsCommand, type LimitsContext, shownName } from "../limits/command.ts";
+import {
+  type LimitsCommand,
+  type LimitsContext,
+  opaqueLabels,
+  shownName,
+} from "../limits/command.ts";
 import { failureText, fitted, jsonText, notesText, tableText } from "./print.ts";
 import { orders, ratesOf, type TopQuery, views } from "./rates.ts";
 import { type Findings, Survey } from "./survey.ts";
@@ -12,7 +17,6 @@ import { type Findings, Survey } from "./survey.ts";
 const keptMs = 15 * 60_000;
 const refreshMs = 2000;
 const clearScreen = "\x1b[H\x1b[2J";
-const opaqueLabel = /^user-[0-9a-f]{12}$/;
 const orderNames = Object.keys(orders) as TopQuery["sort"][];
 
 export const top: LimitsCommand = {
@@ -92,7 +96,7 @@ async function show(asked: TopQuery, hasRows: boolean, context: LimitsContext): 
   const seconds = Math.ceil(asked.spanMs / 1000);
   const agoSeconds = Math.floor(asked.agoMs / 1000);
   const survey = new Survey(context, { seconds, agoSeconds });
-  const isLabel = opaqueLabel.test(asked.client);
+  const isLabel = opaqueLabels.user.test(asked.client);
   let findings = await survey.take(isLabel ? asked.client : "");
   if (findings.members.length === 0) throw new CommandError(exitCode.error, failureText(findings));
   const { client, note } = isLabel ? lookUp(asked.client, findings) : { ...asked, note: "" };

@@ -48,6 +48,10 @@ export class Kubeconfig {
 
   /** Contacts no server, and runs no login program yet. Throws KubeconfigError. */
   connect(flags: KubeFlags = {}): KubeConnection {
+    const { file } = this.#options;
+    // `kubectl config view` takes a missing file for an empty one, unlike its other commands.
+    if (file && !existsSync(file))
+      throw new KubeconfigError(`correct --kubeconfig: there is no file ${file}`);
     const pod = this.#podAccount();
     // A pod without a kubeconfig needs no kubectl.
     this.#content ??= pod && this.#kubectl.files.length === 0 ? {} : this.#kubectl.view();

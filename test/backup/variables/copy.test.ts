@@ -122,6 +122,8 @@ test("a prefixed variable that cannot take effect is refused by name", async () 
   }
   const half = environment({ ...near, TO_AWS_SECRET_ACCESS_KEY: "fake" });
   await refused(both(half), /^TO_AWS_ACCESS_KEY_ID is missing/);
+  const otherHalf = environment({ ...near, TO_AWS_ACCESS_KEY_ID: "id" });
+  await refused(both(otherHalf), /^TO_AWS_SECRET_ACCESS_KEY is missing/);
   assert.deepEqual(await both(environment({ ...near, TO_ADDRESS: "ops" })), [ofNear, ofNear]);
 });
 

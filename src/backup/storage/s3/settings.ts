@@ -35,7 +35,7 @@ export async function settingsOf(options: S3Options, env: Variables): Promise<S3
   if (profile.values === undefined && profile.name !== "default") {
     const { configFilepath, filepath } = filesOf(env);
     throw invalidFlags(
-      `AWS's profile ${quoted(profile.name)} has no settings in ${configFilepath} or ${filepath}; correct AWS_PROFILE, or unset it`,
+      `AWS's profile ${quoted(profile.name)} has no settings in ${configFilepath} or ${filepath}; correct the variable that names it, such as AWS_PROFILE or TO_AWS_PROFILE, or unset that`,
     );
   }
   const { values = {} } = profile;

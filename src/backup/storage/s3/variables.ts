@@ -21,7 +21,8 @@ export const variables: KindVariables<S3Options> = {
     return [...groups.flat(), ...(needsNoProfile ? profiles : [])];
   },
   async check(side, other) {
-    checkOwn(side);
+    // Both come first, because the settings' own messages do not know the prefixes.
+    for (const it of [side, other]) if (it !== undefined) checkOwn(it);
     const { settingsOf } = await import("./settings.ts");
     const settings = await settingsOf(side.options, side.env);
     if (has(side.own, endpoints) && settings.endpoint === undefined) {
