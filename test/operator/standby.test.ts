@@ -202,7 +202,7 @@ test("a pod gets a request only while it has not lapsed, whatever the order of e
       hasLapsed = podHasLapsed || (hasLapsed && isAsked);
       world.report = { state: "Following", ...(podHasLapsed && { promotionLapsed: true }) };
       world.ask(isAsked ? promoted("IfSourceStopped") : following);
-      const wanted = isAsked && !hasLapsed ? "IfSourceStopped" : undefined;
+      const wanted: string | undefined = isAsked && !hasLapsed ? "IfSourceStopped" : undefined;
       assert.equal(world.promote, wanted, `seed ${seed}, event ${i}`);
     }
   }
