@@ -4,13 +4,30 @@ import assert from "node:assert/strict";
 import { Client } from "../src/client/index.ts";
 import { withApplication } from "./import/application.ts";
 import { rootUser } from "./import/bitnami.ts";
+import type { OldCluster } from "./import/old-cluster.ts";
 import { scenario } from "./import/scenario.ts";
+import { TestCluster } from "./rig/index.ts";
+
+/** Leaves a NetworkPolicy on the old pod, which the plugin's import then has to carry over. */
+async function assertNeedsPolicy(old: OldCluster): Promise<void> {
+  const podSelector = { matchLabels: { "statefulset.kubernetes.io/pod-name": "etcd-0" } };
+  const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy" };
+  await old.apply([{ ...policy, metadata: { name: "closed" }, spec: { podSelector } }]);
+  const byHand = new TestCluster(old.namespace, "by-hand");
+  const bootstrap = { import: { mode: "Snapshot", endpoints: old.endpoints } };
+  await byHand.apply({ replicas: 1, storage: { size: "1Gi" }, bootstrap });
+  await byHand.statusShows("the refusal", ({ problems = [] }) =>
+    problems.some(({ message }) => message.includes("NetworkPolicy closed")),
+  );
+  await byHand.delete();
+}
 
 scenario(
   "a snapshot is copied, and later writes are reported",
   { name: "snapshot", version: "3.6", replicas: 1 },
   async ({ t, old, cluster }) => {
     const before = await old.members();
+    await assertNeedsPolicy(old);
     await withApplication(t, old, async () => {
       await cluster.plugin("--yes", "--snapshot");
       await cluster.waitFor(

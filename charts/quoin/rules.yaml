@@ -63,6 +63,9 @@
 - apiGroups: [""]
   resources: [resourcequotas, limitranges] # without this right, the operator cannot tell beforehand whether more memory fits
   verbs: [list]
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies] # an import begins only if its members are protected as the old ones are
+  verbs: [list]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

@@ -4,10 +4,9 @@
  */
 import type { V1ServicePort } from "@kubernetes/client-node";
 import { clusterDomainDefault, ports } from "../../operator/cluster/objects/index.ts";
-import { type Pod, resources, type Service } from "../../operator/types/index.ts";
+import { type Pod, resources, type Service, selects } from "../../operator/types/index.ts";
 import { type ImportDraft, listIfAllowed } from "./draft.ts";
 import { configMaps, configMapsOf } from "./mounts.ts";
-import { selects } from "./selectors.ts";
 
 /** The scheme and port on which the old members serve other pods. Loopback URLs do not count. */
 export function oldPort(

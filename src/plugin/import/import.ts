@@ -14,7 +14,6 @@ import { adviceBefore, describeImport, importCommand } from "./advice.ts";
 import { createAll } from "./create.ts";
 import { beginDraft, type ImportDraft } from "./draft.ts";
 import { followMove } from "./move.ts";
-import { checkProtected } from "./network-policy.ts";
 import { translate } from "./translate.ts";
 
 /** Resolves to the exit code. Throws Refusal, UsageError or KubeError. */
@@ -142,7 +141,6 @@ async function resume(
     return 0;
   }
   await checkRights(cluster, context);
-  await checkProtected(cluster, context);
   return followMove(cluster, line, context);
 }
 

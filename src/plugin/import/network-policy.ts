@@ -6,43 +6,23 @@
  * the union of their rules. So a policy here names only directions in which the old pods are
  * restricted. Naming another would cut pods off.
  */
-import type {
-  V1LabelSelector,
-  V1NetworkPolicyIngressRule,
-  V1NetworkPolicyPort,
-  V1NetworkPolicySpec,
-} from "@kubernetes/client-node";
+import type { V1NetworkPolicyPort } from "@kubernetes/client-node";
 import { labelBackupOf } from "../../operator/backup/objects/index.ts";
-import { labelCluster, podSelector, ports } from "../../operator/cluster/objects/index.ts";
-import { KubeError, orUndefined, type Resource } from "../../operator/runtime/index.ts";
+import { labelCluster, ports } from "../../operator/cluster/objects/index.ts";
+import { KubeError } from "../../operator/runtime/index.ts";
 import {
-  type EtcdCluster,
-  type KubeObject,
+  type IngressRule,
   type Labels,
-  resources,
-  type StatefulSet,
+  labelsOfPods,
+  type NetworkPolicy,
+  networkPolicies,
+  restricting,
+  selectsAny,
 } from "../../operator/types/index.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { oldPort } from "./addresses.ts";
 import { addObject, type ImportDraft, labelImport } from "./draft.ts";
 import { type FoundOperator, namespaceOfOperator } from "./operator.ts";
-import { selects } from "./selectors.ts";
-
-/** The client library's type calls `from` `_from`, but these objects are plain JSON. */
-type IngressRule = Omit<V1NetworkPolicyIngressRule, "_from"> & {
-  readonly from?: V1NetworkPolicyIngressRule["_from"];
-};
-type NetworkPolicy = KubeObject<
-  Omit<V1NetworkPolicySpec, "ingress"> & { readonly ingress?: readonly IngressRule[] }
->;
-type Direction = "Ingress" | "Egress";
-
-export const networkPolicies: Resource = {
-  group: "networking.k8s.io",
-  apiVersion: "networking.k8s.io/v1",
-  kind: "NetworkPolicy",
-  plural: "networkpolicies",
-};
 
 /** The suffixes of the policies that only the move needs: for the old pods, and for the new members. */
 export const movePolicies = ["-import", "-import-members"] as const;
@@ -65,28 +45,6 @@ async function listPolicies({ api, namespace }: CommandContext): Promise<readonl
     );
   }
 }
-
-/** With the labels that Kubernetes adds to each pod. */
-const labelsOfPods = ({ metadata, spec }: StatefulSet): Labels[] =>
-  Array.from({ length: spec?.replicas || 1 }, (_, index) => ({
-    ...spec?.template.metadata?.labels,
-    "statefulset.kubernetes.io/pod-name": `${metadata.name}-${index}`,
-    "apps.kubernetes.io/pod-index": String(index),
-  }));
-
-const selectsAny = (selector: V1LabelSelector | undefined, all: readonly Labels[]): boolean =>
-  all.some((labels) => selects(selector ?? {}, labels));
-
-const restricting = (
-  policies: readonly NetworkPolicy[],
-  labels: readonly Labels[],
-  direction: Direction,
-): NetworkPolicy[] =>
-  policies.filter(
-    ({ spec }) =>
-      selectsAny(spec?.podSelector, labels) &&
-      (spec?.policyTypes ?? ["Ingress"]).includes(direction),
-  );
 
 const namesOf = (policies: readonly NetworkPolicy[]): string =>
   [...new Set(policies.map((it) => it.metadata.name))].join(", ");
@@ -213,21 +171,4 @@ function warnOfOthers(
       );
     }
   }
-}
-
-/** For a cluster that this command may not have created. Refuses until the take-over has begun. */
-export async function checkProtected(cluster: EtcdCluster, context: CommandContext): Promise<void> {
-  const { statefulSet, takeOver } = cluster.spec.bootstrap?.import ?? {};
-  if (statefulSet === undefined || takeOver || cluster.metadata.deletionTimestamp) return;
-  const set = await orUndefined(
-    context.api.get<StatefulSet>(resources.statefulSets, context.namespace, statefulSet),
-  );
-  if (set === undefined) return;
-  const policies = await listPolicies(context);
-  const onOld = restricting(policies, labelsOfPods(set), "Ingress");
-  const members = { ...cluster.spec.pod?.labels, ...podSelector(cluster) };
-  if (onOld.length === 0 || restricting(policies, [members], "Ingress").length > 0) return;
-  throw new Refusal(
-    `create a NetworkPolicy for the pods with the label ${labelCluster}=${cluster.metadata.name} (docs/security.md#network-policies): ${namesOf(onOld)} protects the old members, and nothing protects the new ones`,
-  );
 }

@@ -3,9 +3,8 @@
  * other pod settings are not carried over.
  */
 import type { V1LabelSelector } from "@kubernetes/client-node";
-import type { Labels, PodOptions } from "../../operator/types/index.ts";
+import { type Labels, type PodOptions, selects } from "../../operator/types/index.ts";
 import type { ImportDraft } from "./draft.ts";
-import { selects } from "./selectors.ts";
 
 const carried = [
   "affinity",

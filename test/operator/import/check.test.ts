@@ -7,7 +7,12 @@ import { leaf } from "../../../rigs/certificates.ts";
 import type { ObserveContext } from "../../../src/operator/cluster/observe/context.ts";
 import { isRolling } from "../../../src/operator/cluster/observe/import.ts";
 import { observeTls } from "../../../src/operator/cluster/observe/secrets.ts";
-import { conditionOf, type StatefulSet } from "../../../src/operator/types/index.ts";
+import {
+  conditionOf,
+  type Labels,
+  type NetworkPolicy,
+  type StatefulSet,
+} from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
 import { MixedWorld } from "./mixed-world.ts";
 
@@ -42,6 +47,7 @@ const refusals: [RegExp, Harm][] = [
       set({ oldCluster: { survey: { ...survey, hasV2Keys: true } } })(w);
     },
   ],
+  [/list networkpolicies/, set({ network: "Forbidden" })],
   [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
   [/ECONNREFUSED\n.*peer ports, or /, set({ peerFault: "ECONNREFUSED" })],
   [/is headless/, set({ serviceSpec: { clusterIP: "None" } })],
@@ -76,6 +82,30 @@ for (const [advice, harm] of refusals) {
       [reason, w.peers, w.volumes.size, w.cluster.metadata.finalizers],
       ["ImportRefused", before, 0, undefined],
     );
+  });
+}
+
+for (const mode of ["Join", "Snapshot"] as const) {
+  test(`an import in mode ${mode} waits until a policy selects the new members too`, () => {
+    const policyFor = (matchLabels: Labels): NetworkPolicy => ({
+      apiVersion: "networking.k8s.io/v1",
+      kind: "NetworkPolicy",
+      metadata: { name: "closed" },
+      spec: { podSelector: { matchLabels } },
+    });
+    const w = new MixedWorld(3);
+    w.ask({ mode });
+    const phaseWith = (...selectors: Labels[]): string | undefined => {
+      w.network = { policies: selectors.map(policyFor), oldPods: [{ app: "etcd" }] };
+      run(w);
+      return w.cluster.status?.import?.phase;
+    };
+    assert.equal(phaseWith({ app: "etcd" }, { app: "other" }), "Checking");
+    assert.match(
+      conditionOf(w.cluster, "Degraded")?.message ?? "",
+      /closed .*quoin.dev.cluster=a/s,
+    );
+    assert.notEqual(phaseWith({ app: "etcd" }, { "quoin.dev/cluster": "a" }), "Checking");
   });
 }
 

@@ -44,6 +44,7 @@ export class MixedWorld extends World {
   differs = false;
   isNamespaceEnding = false;
   isRolling = false;
+  network: ObservedImport["network"];
   /** How often a start script has added its member again. */
   readded = 0;
   readonly labelled = new Set<string>();
@@ -189,6 +190,7 @@ export class MixedWorld extends World {
     return {
       isNamespaceEnding,
       isRolling: this.isRolling,
+      network: this.network,
       replicas:
         this.cluster.spec.bootstrap?.import?.statefulSet === "etcd" ? this.replicas : undefined,
       services: [{ apiVersion: "v1", kind: "Service", metadata: { name: "etcd" }, spec }],

@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
-import type { KubeObject, Labels } from "../../../src/operator/types/index.ts";
-import { selects } from "../../../src/plugin/import/selectors.ts";
+import { type KubeObject, type Labels, selects } from "../../../src/operator/types/index.ts";
 import { FakeNamespace, object, oldEtcd, oldLabels, operatorIn } from "./namespace.ts";
 
 const command = "import --from-statefulset db";
@@ -156,16 +155,6 @@ test("an import that cannot see the policies is refused", async () => {
   const { code, errors } = await shop.run(`${command} --apply`);
   assert.deepEqual([code, shop.objects], [1, new FakeNamespace(oldEtcd()).objects]);
   assert.match(errors, /list networkpolicies/);
-});
-
-test("a cluster that was written by hand goes on only with a policy", async () => {
-  const { spec } = await new FakeNamespace(oldEtcd()).run(command);
-  const cluster = object("EtcdCluster", "db-quoin", { spec: spec() });
-  const shop = new FakeNamespace([...oldEtcd(), policy({}), cluster]);
-  const resume = "import db-quoin --apply --timeout=1s";
-  assert.match((await shop.run(resume)).errors, /create a NetworkPolicy .*cluster=db-quoin/);
-  shop.objects.push(policy({ podSelector: { matchLabels: { "quoin.dev/cluster": "db-quoin" } } }));
-  assert.match((await shop.run(resume)).text, /timed out/);
 });
 
 test("pods on the host's network are refused before any change, unless they are listed", async () => {

@@ -48,7 +48,7 @@ export async function importRoutes(
 }
 
 /** The pods of the cluster's namespace that have this address or DNS name. */
-async function podsAt(
+export async function podsAt(
   host: string,
   { metadata: { namespace }, status }: EtcdCluster,
   { reader, signal }: ObserveContext,

@@ -3,14 +3,17 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import type { EtcdStatus } from "../../etcd/index.ts";
-import { orUndefined, type Resource } from "../../runtime/index.ts";
+import { type EtcdStatus, hostOf } from "../../etcd/index.ts";
+import { KubeError, orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
   type EtcdCluster,
   isImporting,
   type KubeObject,
+  labelsOfPods,
+  type NetworkPolicy,
+  networkPolicies,
   resources,
   type Service,
   type StatefulSet,
@@ -19,6 +22,7 @@ import {
 import { importBackupName, peerCheckName } from "../objects/index.ts";
 import type { ObserveContext } from "./context.ts";
 import { probeNamespaceEnding } from "./final-backup.ts";
+import { podsAt } from "./import-routes.ts";
 import { peersOf } from "./members.ts";
 import { observeStandaloneJob } from "./recovery/look-up.ts";
 import type { ObservedImport, ObservedIncarnation, OldCluster, OldMember } from "./types.ts";
@@ -60,10 +64,30 @@ export async function observeImport(
     schedule,
     backup,
     isNamespaceEnding,
+    network: phase === "Checking" ? await observeNetwork(cluster, set, context) : undefined,
     isRolling: set !== undefined && isRolling(set),
     members: oldMembers(cluster, old, present),
     services: services.filter((it) => it !== undefined),
   };
+}
+
+async function observeNetwork(
+  cluster: EtcdCluster,
+  set: StatefulSet | undefined,
+  context: ObserveContext,
+): Promise<ObservedImport["network"]> {
+  const options = { namespace: cluster.metadata.namespace, signal: context.signal };
+  let policies: readonly NetworkPolicy[];
+  try {
+    policies = (await context.api.list<NetworkPolicy>(networkPolicies, options)).items;
+  } catch (error) {
+    if (error instanceof KubeError && error.status === 403) return "Forbidden";
+    throw error;
+  }
+  const endpoints = policies.length === 0 ? [] : (cluster.spec.bootstrap?.import?.endpoints ?? []);
+  const pods = await Promise.all(endpoints.map((url) => podsAt(hostOf(url), cluster, context)));
+  const oldPods = pods.flat().map(({ metadata }) => metadata.labels ?? {});
+  return { policies, oldPods: [...oldPods, ...(set ? labelsOfPods(set) : [])] };
 }
 
 /**

@@ -19,6 +19,8 @@ import type {
   EtcdBackupSchedule,
   EtcdCluster,
   FailedRestore,
+  Labels,
+  NetworkPolicy,
   PastRestore,
   Service,
   Transition,
@@ -487,6 +489,11 @@ export interface ObservedImport {
   readonly replicas?: number | undefined;
   /** The old StatefulSet is restarting its pods with a new template. */
   readonly isRolling?: boolean;
+  /** Only during the check: the namespace's NetworkPolicies, and the labels of the old members' pods. */
+  readonly network?:
+    | { readonly policies: readonly NetworkPolicy[]; readonly oldPods: readonly Labels[] }
+    | "Forbidden"
+    | undefined;
   /** Those of spec.serviceAliases that exist. */
   readonly services?: readonly Service[];
   /** The Job that tests whether new members could reach the old members' peer ports. */

@@ -11,8 +11,7 @@ import {
   labelInstance,
   labelServes,
 } from "../../../operator/cluster/objects/index.ts";
-import type { EtcdCluster, Labels } from "../../../operator/types/index.ts";
-import { selects } from "../../import/selectors.ts";
+import { type EtcdCluster, type Labels, selects } from "../../../operator/types/index.ts";
 
 /** The labels and annotations that decide how a pod runs, and cannot lead clients to it. */
 const injectionSettings = [

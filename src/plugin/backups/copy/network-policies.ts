@@ -2,10 +2,8 @@
 
 import type { V1NetworkPolicyPeer, V1NetworkPolicySpec } from "@kubernetes/client-node";
 import { KubeError } from "../../../operator/runtime/index.ts";
-import type { KubeObject } from "../../../operator/types/index.ts";
+import { type KubeObject, networkPolicies, selects } from "../../../operator/types/index.ts";
 import { type CommandContext, Refusal } from "../../context.ts";
-import { networkPolicies } from "../../import/network-policy.ts";
-import { selects } from "../../import/selectors.ts";
 import { forCopy, missedKinds, type Pods } from "./labels.ts";
 
 export type NetworkPolicy = KubeObject<V1NetworkPolicySpec>;

@@ -14,14 +14,17 @@ import {
   importGrant,
   lacksEncryption,
   listingAdvice,
+  restricting,
   type Service,
 } from "../../../types/index.ts";
 import {
   aliasHosts,
   certificateSource,
   hasTls,
+  labelCluster,
   matchesHostname,
   memberSecretName,
+  podSelector,
   ports,
   quantityBytes,
   quotaBytes,
@@ -44,6 +47,7 @@ export const orSnapshot = `or set ${field}.mode to Snapshot`;
 const checks: Record<"Join" | "Snapshot", readonly Check[]> = {
   Join: [
     certificates,
+    protection,
     (facts, { endpoints }) => tlsMismatch(facts, "client", endpoints[0] ?? ""),
     ...[
       access,
@@ -59,7 +63,17 @@ const checks: Record<"Join" | "Snapshot", readonly Check[]> = {
     (facts, _, { members }) => tlsMismatch(facts, "peer", members[0]?.peerUrl ?? ""),
     ...[clientCertificates, statefulSet, servicesRefusal, scheduleFault],
   ],
-  Snapshot: [certificates, snapshotTls, access, version, alarmRefusal, keys, v2Keys, sizeRefusal],
+  Snapshot: [
+    certificates,
+    protection,
+    snapshotTls,
+    access,
+    version,
+    alarmRefusal,
+    keys,
+    v2Keys,
+    sizeRefusal,
+  ],
 };
 
 export function refusal(facts: Facts, asked: BootstrapImport): string | undefined {
@@ -290,6 +304,29 @@ function clientCertificates(
  * If the old members are pods of a StatefulSet, the spec has to name it, and its pods have to be
  * exactly the members.
  */
+/** A NetworkPolicy may be all that protects the old members, and it does not select the new ones. */
+function protection(
+  { cluster }: Facts,
+  _: BootstrapImport,
+  { network }: ObservedImport,
+): string | undefined {
+  if (network === "Forbidden") {
+    return explainStop(
+      "the operator cannot see whether a NetworkPolicy protects the old members",
+      "let the operator list networkpolicies (charts/quoin/rules.yaml)",
+    );
+  }
+  const { policies = [], oldPods = [] } = network ?? {};
+  const [onOld] = restricting(policies, oldPods, "Ingress");
+  const members = { ...cluster.spec.pod?.labels, ...podSelector(cluster) };
+  if (onOld === undefined || restricting(policies, [members], "Ingress").length > 0)
+    return undefined;
+  return explainStop(
+    `NetworkPolicy ${onOld.metadata.name} protects the old members, and none protects the new ones`,
+    `create a NetworkPolicy for the pods with the label ${labelCluster}=${cluster.metadata.name} (docs/security.md#network-policies)`,
+  );
+}
+
 function statefulSet(
   facts: Facts,
   asked: BootstrapImport,
