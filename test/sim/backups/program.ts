@@ -4,6 +4,7 @@ import { parseOptions } from "../../../rigs/backup-options.ts";
 import { runArchiver } from "../../../src/backup/archiver/archiver.ts";
 import { archiveWithDefaultLineage } from "../../../src/backup/archiver/default-lineage.ts";
 import type { Clocks } from "../../../src/backup/archiver/times.ts";
+import { PlainTextRefused } from "../../../src/backup/catalog/plain-text.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
@@ -114,7 +115,11 @@ export class Program extends Actor {
         steps: new Steps(logger, Date.now),
       });
     } catch (error) {
-      if (!(error instanceof BackupError) || error.code === "InvalidConfig")
+      // Of two archivers, only one may have keys. The other then has to refuse.
+      const isDue =
+        error instanceof PlainTextRefused &&
+        this.scene.ledger.backups.some(({ manifest }) => manifest?.encryption !== undefined);
+      if (!(error instanceof BackupError) || (error.code === "InvalidConfig" && !isDue))
         this.world.fail("nothing crashes", `${this.name}: ${(error as Error).stack}`);
       return failureReport(error, {});
     }
