@@ -115,6 +115,8 @@ export async function keepsGrants(cluster: TestCluster): Promise<void> {
 
 /** Deletes the cluster, and applies its manifest again. */
 export async function losesGrants(cluster: TestCluster): Promise<void> {
+  // The user's Certificate belongs to the EtcdUser, and would outlive the cluster.
+  await cluster.kubectl("delete", "etcduser", "shop");
   await cluster.delete();
   await cluster.gone(resources.services, resources.certificates, resources.pods);
   const bootstrap = { existingVolumes: "Adopt" };
