@@ -134,10 +134,10 @@ test("a user without the role root is refused, and so is a wrong password", asyn
 });
 
 test("a label of the metrics gets neither a cap nor a quota", async () => {
-  const cap = await runQuoin("cap set user-0123456789ab --requests=9", env, 128);
+  const cap = await runQuoin("cap set user-0123456789ab --requests=9", env, 1);
   assert.match(cap.output, /top --client=user-0123456789ab/);
   assert.doesNotMatch((await runQuoin("cap list", env)).output, /user-/);
-  const quota = await runQuoin("quota set prefix-0123456789ab --keys=9", env, 128);
+  const quota = await runQuoin("quota set prefix-0123456789ab --keys=9", env, 1);
   assert.match(quota.output, /quota list/);
 });
 
