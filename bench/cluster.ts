@@ -3,8 +3,8 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../rigs/free-ports.ts";
 import { createMembers, Member, type Program } from "../rigs/members/member.ts";
+import { freePorts } from "../rigs/network/free-ports.ts";
 import { until } from "../rigs/until.ts";
 import { issueLeaf, makeAuthority } from "../src/pki/index.ts";
 import type { MemberCount, Ports } from "./matrix.ts";

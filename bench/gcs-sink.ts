@@ -9,7 +9,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import type { Emulator } from "../rigs/cloud-emulators.ts";
+import type { Emulator } from "../rigs/storage/cloud-emulators.ts";
 
 export async function startGcsSink(): Promise<Emulator> {
   const stack = new AsyncDisposableStack();

@@ -10,13 +10,13 @@ import { mkdirSync, mkdtempDisposableSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { writeText } from "../rigs/certificates.ts";
-import { type Emulator, startAzurite } from "../rigs/cloud-emulators.ts";
-import { freePorts } from "../rigs/free-ports.ts";
-import { makeSnapshot } from "../rigs/made-snapshot.ts";
 import { Member } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
-import { S3Server } from "../rigs/s3-server.ts";
+import { freePorts } from "../rigs/network/free-ports.ts";
+import { type Emulator, startAzurite } from "../rigs/storage/cloud-emulators.ts";
+import { makeSnapshot } from "../rigs/storage/made-snapshot.ts";
+import { S3Server } from "../rigs/storage/s3-server.ts";
+import { writeText } from "../rigs/tls/certificates.ts";
 import type { JobReport } from "../src/backup/index.ts";
 import { startGcsSink } from "./gcs-sink.ts";
 import { parseFlags } from "./processes.ts";

@@ -6,7 +6,6 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { root } from "../rigs/checkout.ts";
-import { freePorts } from "../rigs/free-ports.ts";
 import { operatorToken } from "../rigs/kube/api-server.ts";
 import {
   api,
@@ -20,6 +19,7 @@ import {
   tearDown,
 } from "../rigs/kube/environment.ts";
 import { runKubelet } from "../rigs/kube/kubelet.ts";
+import { freePorts } from "../rigs/network/free-ports.ts";
 import { Hopeless, until } from "../rigs/until.ts";
 import { type EtcdCluster, isTrueForCurrentSpec, resources } from "../src/operator/types/index.ts";
 import { parseFlags } from "./processes.ts";

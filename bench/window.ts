@@ -2,7 +2,7 @@
 
 import { execFile, spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
-import { type Command, CpuGroups } from "../rigs/cgroups.ts";
+import { type Command, CpuGroups } from "../rigs/machine/cgroups.ts";
 import type { Member } from "../rigs/members/member.ts";
 import { messageOf } from "../src/lib/caught.ts";
 import type { Cluster } from "./cluster.ts";

@@ -9,4 +9,4 @@ PATH=$(bash e2e/tools/build.sh k8s etcd helm registry versitygw | paste -sd:):$P
 export RUN=release QUOIN_IMAGE=unused QUOIN_TEST_RELEASE=all KUBECONFIG
 KUBECONFIG=$(NODES=1 OWNER=$$ bash e2e/cluster/up.sh)
 trap 'bash e2e/cluster/down.sh' EXIT
-node_modules/.bin/node --test e2e/release.e2e.ts
+node_modules/.bin/node --test e2e/release/release.e2e.ts

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { urlHost } from "./network/url-host.ts";
 import { Hopeless, until } from "./until.ts";
-import { urlHost } from "./url-host.ts";
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>;

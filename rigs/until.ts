@@ -2,7 +2,7 @@
 
 import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
-import { stretchOf, watchProcessors } from "./processors.ts";
+import { stretchOf, watchProcessors } from "./machine/processors.ts";
 
 /** What a condition says while it does not hold: it is shown when the wait ends in vain. */
 export class NotYet extends Error {}

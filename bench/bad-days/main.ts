@@ -9,10 +9,10 @@ import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { root } from "../../rigs/checkout.ts";
-import { obstacle } from "../../rigs/loop-disk.ts";
+import { obstacle } from "../../rigs/machine/loop-disk.ts";
+import { obstacle as lacksCompiler } from "../../rigs/machine/slow-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { packageQuoin } from "../../rigs/members/package-quoin.ts";
-import { obstacle as lacksCompiler } from "../../rigs/slow-disk.ts";
 import {
   etcdVersion,
   exitOnSignals,

@@ -1,6 +1,6 @@
 // The troubles of the benchmark, and the clients that live through them.
 
-import type { WriteLimit } from "../../rigs/cgroups.ts";
+import type { WriteLimit } from "../../rigs/machine/cgroups.ts";
 
 /** The roles are those at the trouble's beginning. */
 export type Victims = "leader" | "follower" | "all";

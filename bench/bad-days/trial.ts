@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { begun, finish } from "../../rigs/load.ts";
-import { watchProcessors } from "../../rigs/processors.ts";
+import { watchProcessors } from "../../rigs/machine/processors.ts";
 import { until } from "../../rigs/until.ts";
 import { leaderOf } from "../cluster.ts";
 import { exitOnSignals } from "../processes.ts";

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { CpuGroups } from "../../rigs/cgroups.ts";
 import { begun, finish } from "../../rigs/load.ts";
-import type { Condition } from "../../rigs/network.ts";
-import { threadStatesOf } from "../../rigs/proc.ts";
+import { CpuGroups } from "../../rigs/machine/cgroups.ts";
+import { threadStatesOf } from "../../rigs/machine/proc.ts";
+import type { Condition } from "../../rigs/network/network.ts";
 import { fillUp, limitDisks, narrowLink, restartInMemory } from "./limits.ts";
 import type { Row, Stutter, Trouble } from "./rows.ts";
 import { gracePeriodMs, type Host, type Scene, type Stage, startAgain } from "./stage.ts";

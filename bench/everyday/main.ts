@@ -4,7 +4,7 @@
 //     [--commit HASH]... [--checkout FOLDER]...
 
 import { join } from "node:path";
-import { MemoryGroup } from "../../rigs/cgroups.ts";
+import { MemoryGroup } from "../../rigs/machine/cgroups.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { buildOptions, buildServers } from "../builds.ts";
 import { startCluster } from "../cluster.ts";

@@ -7,7 +7,7 @@
 // The exit code is 1 if Quoin misses an aim or raises a false alarm.
 
 import { join } from "node:path";
-import { obstacle } from "../../rigs/loop-disk.ts";
+import { obstacle } from "../../rigs/machine/loop-disk.ts";
 import { etcd, type Program, toolFolder } from "../../rigs/members/member.ts";
 import { table } from "../markdown.ts";
 import { messageOf } from "../pair.ts";

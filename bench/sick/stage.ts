@@ -2,9 +2,9 @@
 
 import { symlinkSync } from "node:fs";
 import { enableAuth, type Load, password, startLoad } from "../../rigs/load.ts";
-import { LoopDisk } from "../../rigs/loop-disk.ts";
+import { LoopDisk } from "../../rigs/machine/loop-disk.ts";
+import { SlowDisk } from "../../rigs/machine/slow-disk.ts";
 import type { Member, Program } from "../../rigs/members/member.ts";
-import { SlowDisk } from "../../rigs/slow-disk.ts";
 import { type Cluster, createCluster, leaderOf } from "../cluster.ts";
 import { fill } from "../fill.ts";
 import type { MemberCount, Ports } from "../matrix.ts";

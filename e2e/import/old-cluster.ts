@@ -1,9 +1,9 @@
 // Starts the etcd that is imported, and looks at whatever answers behind its Service.
 
 import { createHash, randomBytes } from "node:crypto";
-import type { Recipe } from "../../rigs/certificate-recipes.ts";
-import { authority, clientTls, leaf } from "../../rigs/certificates.ts";
-import { urlHost } from "../../rigs/url-host.ts";
+import { urlHost } from "../../rigs/network/url-host.ts";
+import type { Recipe } from "../../rigs/tls/certificate-recipes.ts";
+import { authority, clientTls, leaf } from "../../rigs/tls/certificates.ts";
 import { Client, PermissionType } from "../../src/client/index.ts";
 import { type Pod, resources, type Service } from "../../src/operator/types/index.ts";
 import type { Authority, Issued } from "../../src/pki/index.ts";

@@ -1,6 +1,6 @@
 // A StatefulSet as users write it themselves: etcd with flags, and mutual TLS for clients and peers.
 
-import type { Recipe } from "../../rigs/certificate-recipes.ts";
+import type { Recipe } from "../../rigs/tls/certificate-recipes.ts";
 import type { Authority } from "../../src/pki/index.ts";
 import {
   domainOf,

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, statSync } from "node:fs";
 import type { Quantity, Sample } from "../../rigs/levels.ts";
-import { procFile } from "../../rigs/proc.ts";
-import { urlHost } from "../../rigs/url-host.ts";
+import { procFile } from "../../rigs/machine/proc.ts";
+import { urlHost } from "../../rigs/network/url-host.ts";
 import { parseSegment } from "../../src/backup/archive/names.ts";
 import { type Pod, resources } from "../../src/operator/types/index.ts";
 import { api, execute, leadingOperator, processOf, type TestS3 } from "../rig/index.ts";

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempDisposableSync, renameSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { admin, startApiServer } from "../../rigs/kube/api-server.ts";
-import { TcpProxy } from "../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../rigs/network/tcp-proxy.ts";
 import type { Resource } from "../../src/operator/runtime/index.ts";
 import type { KubeObject } from "../../src/operator/types/index.ts";
 import { splitBundle } from "../../src/pki/index.ts";

@@ -1,7 +1,7 @@
 // A cluster with one row of settings, and what must be true of it after any event.
 
 import assert from "node:assert/strict";
-import { authority, leaf } from "../../rigs/certificates.ts";
+import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import { Client, isEtcdError } from "../../src/client/index.ts";
 import { conditionOf, type EtcdCluster } from "../../src/operator/types/index.ts";
 import {

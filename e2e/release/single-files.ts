@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { chownSync, mkdirSync, readdirSync, readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import type { Architecture } from "../../rigs/architectures.ts";
+import type { Architecture } from "../../rigs/machine/architectures.ts";
 import { createMembers, type Member } from "../../rigs/members/member.ts";
 import { until } from "../../rigs/until.ts";
 import { execute } from "../rig/commands.ts";

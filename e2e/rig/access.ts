@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { socketHost, urlHost } from "../../rigs/url-host.ts";
+import { socketHost, urlHost } from "../../rigs/network/url-host.ts";
 import type { ClientOptions } from "../../src/client/index.ts";
 import { type EtcdCluster, resources, type Secret } from "../../src/operator/types/index.ts";
 import { execute } from "./commands.ts";

@@ -8,7 +8,7 @@
 //   export IMAGES=$(head -1 <<<"$image") QUOIN_IMAGE=$(tail -1 <<<"$image")
 //   export KUBECONFIG=$(bash e2e/cluster/up.sh)
 //   export PATH=$(bash e2e/tools/build.sh k8s etcd helm | paste -sd:):$PATH
-//   node_modules/.bin/node --test e2e/scale.e2e.ts
+//   node_modules/.bin/node --test e2e/members/scale.e2e.ts
 //   bash e2e/cluster/down.sh
 //
 // Every cluster that does not say otherwise has TLS; with E2E_TLS=Disabled none of these has.

@@ -1,6 +1,6 @@
 // Finds and signals pods' processes. They are visible because the nodes are local namespaces.
 
-import { commandLineOf, processIds, procFile } from "../../rigs/proc.ts";
+import { commandLineOf, processIds, procFile } from "../../rigs/machine/proc.ts";
 import { until } from "../../rigs/until.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
 

@@ -1,7 +1,7 @@
 // A real S3 server beside the test cluster: a process of this machine on an address that pods reach.
 
-import { S3Server } from "../../rigs/s3-server.ts";
-import { TcpProxy } from "../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../rigs/network/tcp-proxy.ts";
+import { S3Server } from "../../rigs/storage/s3-server.ts";
 import { execute } from "./commands.ts";
 import { kubectl } from "./environment.ts";
 

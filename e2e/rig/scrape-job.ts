@@ -1,7 +1,7 @@
 // Turns the chart's PodMonitor or ServiceMonitor into a scrape job for pods of the test cluster.
 
 import assert from "node:assert/strict";
-import { urlHost } from "../../rigs/url-host.ts";
+import { urlHost } from "../../rigs/network/url-host.ts";
 import { type KubeObject, type Pod, resources } from "../../src/operator/types/index.ts";
 import { api } from "./environment.ts";
 

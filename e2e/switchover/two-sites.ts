@@ -5,8 +5,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { generateIdentity } from "age-encryption";
-import { authority, leaf } from "../../rigs/certificates.ts";
-import { TcpProxy } from "../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../rigs/network/tcp-proxy.ts";
+import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import {
   type Access,

@@ -5,7 +5,7 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { buffer } from "node:stream/consumers";
 import { createZstdCompress } from "node:zlib";
-import { makeSnapshot } from "../../rigs/made-snapshot.ts";
+import { makeSnapshot } from "../../rigs/storage/made-snapshot.ts";
 import type { TestS3 } from "../rig/index.ts";
 
 export const bucket = "backups";

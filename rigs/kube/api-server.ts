@@ -19,8 +19,8 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { KubeApi } from "../../src/operator/runtime/index.ts";
-import { freePorts } from "../free-ports.ts";
 import { createMembers, type Member, type Program } from "../members/member.ts";
+import { freePorts } from "../network/free-ports.ts";
 import { Hopeless, until } from "../until.ts";
 
 const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quoin", "tools");

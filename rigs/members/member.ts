@@ -5,7 +5,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:
 import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { root } from "../checkout.ts";
-import { freePorts } from "../free-ports.ts";
+import { freePorts } from "../network/free-ports.ts";
 import { built, quoinEntry } from "../programs.ts";
 import { firstRelease } from "../releases.ts";
 import { Hopeless, until } from "../until.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "../../src/client/index.ts";
 import { isDiskFull } from "../../src/lib/caught.ts";
-import { type FileSystem, LoopDisk } from "../loop-disk.ts";
+import { type FileSystem, LoopDisk } from "../machine/loop-disk.ts";
 import { until } from "../until.ts";
 import { createMembers, type Member, type Program, quoin } from "./member.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StalledError, TurnPace, untilReadOn } from "../../src/api/v3/snapshot-pace.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 
 const minuteMs = 60_000;
 

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { authority, leaf, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, writeText } from "../../rigs/tls/certificates.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { listed } from "../compat/backup/contract.ts";
 

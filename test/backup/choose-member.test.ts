@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../rigs/free-ports.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import { chooseMember } from "../../src/backup/cluster/choose-member.ts";
 import { Client, RpcError } from "../../src/client/index.ts";
 import { silent } from "../server/rig.ts";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { writeText } from "../../rigs/certificates.ts";
+import { writeText } from "../../rigs/tls/certificates.ts";
 import { storeObject } from "../../src/backup/archive/write.ts";
 import { openDestination } from "../../src/backup/storage/destination.ts";
 import { retries } from "../../src/backup/storage/remote/retry.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { parseOptions } from "../../rigs/backup-options.ts";
+import { parseOptions } from "../../rigs/storage/backup-options.ts";
 import type { JobOptions } from "../../src/backup/options.ts";
 
 function parsed<Kind extends JobOptions["kind"]>(

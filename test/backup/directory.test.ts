@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { mayMount } from "../../rigs/may-mount.ts";
+import { mayMount } from "../../rigs/machine/may-mount.ts";
 import { BackupError } from "../../src/backup/errors.ts";
 import { DirectoryDestination } from "../../src/backup/storage/directory/directory.ts";
 import type { Destination } from "../../src/backup/types.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../rigs/backup-options.ts";
+import { parseOptions } from "../../rigs/storage/backup-options.ts";
 
 const save = [
   "save",

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { Agent } from "node:http";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { parseOptions } from "../../rigs/backup-options.ts";
+import { parseOptions } from "../../rigs/storage/backup-options.ts";
 import { readKeys } from "../../src/backup/encryption/key-files.ts";
 import { codeOf } from "../../src/backup/errors.ts";
 import { backupCommands } from "../../src/backup/flags/commands.ts";

@@ -12,7 +12,7 @@ import {
   buildStatefulSet,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Labels } from "../../src/operator/types/index.ts";
-import { backup, cluster, schedule } from "../operator/backup-records.ts";
+import { backup, cluster, schedule } from "../operator/backup/records.ts";
 import { render, noHelm as skip } from "./helm.ts";
 
 interface Selector {

@@ -12,7 +12,7 @@ import {
   ServerCredentials,
   status,
 } from "@grpc/grpc-js";
-import { freePorts } from "../../rigs/free-ports.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import { until } from "../../rigs/until.ts";
 import {
   Client,

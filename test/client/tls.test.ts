@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { authority, leaf, writePair } from "../../rigs/certificates.ts";
+import { authority, leaf, writePair } from "../../rigs/tls/certificates.ts";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { parseEndpoint } from "../../src/client/tls.ts";
 import { Rig } from "../tls/rig.ts";

@@ -9,12 +9,12 @@ import { delimiter, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { stringify } from "yaml";
-import { authority, leaf } from "../../rigs/certificates.ts";
 import { root } from "../../rigs/checkout.ts";
-import { startConnectProxy } from "../../rigs/connect-proxy.ts";
 import { type ApiServer, admin, missingTools, startApiServer } from "../../rigs/kube/api-server.ts";
 import { pathWithKubectl } from "../../rigs/kube/kubectl.ts";
+import { startConnectProxy } from "../../rigs/network/connect-proxy.ts";
 import { launchers } from "../../rigs/programs.ts";
+import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 
 const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-kubeconfig-"));

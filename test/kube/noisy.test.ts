@@ -6,8 +6,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { authority, clientTls, leaf, writeMemberTls, writeText } from "../../rigs/certificates.ts";
-import { freePorts } from "../../rigs/free-ports.ts";
 import { admin, findProgram, missingTools, startApiServer } from "../../rigs/kube/api-server.ts";
 import {
   type Abuser,
@@ -21,6 +19,14 @@ import {
   startLoad,
 } from "../../rigs/load.ts";
 import { Member, quoin, toolFolder } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
+import {
+  authority,
+  clientTls,
+  leaf,
+  writeMemberTls,
+  writeText,
+} from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 import type { Client } from "../../src/client/index.ts";
 import type { KubeApi } from "../../src/operator/runtime/index.ts";

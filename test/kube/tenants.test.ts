@@ -6,9 +6,7 @@ import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { authority, clientTls, leaf, writeMemberTls, writePair } from "../../rigs/certificates.ts";
 import { execute } from "../../rigs/commands.ts";
-import { freePorts } from "../../rigs/free-ports.ts";
 import {
   type ApiServer,
   admin,
@@ -18,7 +16,15 @@ import {
 } from "../../rigs/kube/api-server.ts";
 import { enableAuth } from "../../rigs/load.ts";
 import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import { launchers } from "../../rigs/programs.ts";
+import {
+  authority,
+  clientTls,
+  leaf,
+  writeMemberTls,
+  writePair,
+} from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 import { type Client, keyRange } from "../../src/client/index.ts";
 import type { KubeApi, Resource } from "../../src/operator/runtime/index.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
 import { conditionOf } from "../../src/operator/types/index.ts";
-import { manifest } from "./backup-records.ts";
-import { playRestore, requestNamed } from "./restores.ts";
+import { manifest } from "./backup/records.ts";
+import { playRestore, requestNamed } from "./recovery/restores.ts";
 import { digestOf, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 

@@ -6,8 +6,8 @@ import { setImmediate as turn } from "node:timers/promises";
 import { HashComparison, type ObserveContext } from "../../src/operator/cluster/observe/index.ts";
 import type { ObservedMember, OldMember } from "../../src/operator/cluster/observe/types.ts";
 import type { Transition } from "../../src/operator/types/index.ts";
-import * as records from "./backup-records.ts";
-import { ManualClock } from "./manual-clock.ts";
+import * as records from "./backup/records.ts";
+import { ManualClock } from "./runtime/manual-clock.ts";
 
 const names = ["a", "b", "c"];
 

@@ -10,8 +10,8 @@ import {
   type HibernationStatus,
   type MaintenanceWindow,
 } from "../../src/operator/types/index.ts";
-import * as records from "./backup-records.ts";
-import { harm } from "./losses.ts";
+import * as records from "./backup/records.ts";
+import { harm } from "./recovery/losses.ts";
 import { planBackup, planSchedule } from "./status/checked-plans.ts";
 import { digestOf, now, reconcile, run } from "./story.ts";
 import { World } from "./world.ts";

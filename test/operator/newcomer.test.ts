@@ -6,8 +6,8 @@ import { memberLabels, peerUrl, podName } from "../../src/operator/cluster/objec
 import type { ObserveContext } from "../../src/operator/cluster/observe/index.ts";
 import { observeIncarnation } from "../../src/operator/cluster/observe/members.ts";
 import type { Pod } from "../../src/operator/types/index.ts";
-import * as records from "./backup-records.ts";
-import { ManualClock } from "./manual-clock.ts";
+import * as records from "./backup/records.ts";
+import { ManualClock } from "./runtime/manual-clock.ts";
 
 const first = "demo-a";
 const second = "demo-b";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { controllerRef } from "../../src/operator/types/index.ts";
-import { harm } from "./losses.ts";
+import { harm } from "./recovery/losses.ts";
 import { digestOf, reconcile, run, stepText } from "./story.ts";
 import { World } from "./world.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { Registry } from "prom-client";
 import { ClusterMetrics } from "../../src/operator/cluster/metrics.ts";
 import { quantityBytes, quotaFlag } from "../../src/operator/cluster/objects/index.ts";
-import { harm } from "./losses.ts";
+import { harm } from "./recovery/losses.ts";
 import { reconcile, run } from "./story.ts";
 import { World } from "./world.ts";
 

@@ -11,10 +11,10 @@ import type { ObservedSecret } from "../../src/operator/cluster/observe/index.ts
 import { reduceSecrets } from "../../src/operator/cluster/observe/secrets.ts";
 import { buildStatus, type Plan, plan, type Step } from "../../src/operator/cluster/plan/index.ts";
 import type { EtcdClusterSpec, Service, Transition } from "../../src/operator/types/index.ts";
-import { harm } from "./losses.ts";
-import { playRestore } from "./restores.ts";
+import { harm } from "./recovery/losses.ts";
+import { playRestore } from "./recovery/restores.ts";
 import { checkMessages } from "./status/message-rules.ts";
-import { playTls, portsText } from "./tls-model.ts";
+import { playTls, portsText } from "./tls/model.ts";
 import { Refused, World } from "./world.ts";
 
 const defaults: EtcdClusterSpec = { replicas: 1, storage: { size: "1Gi" } };

@@ -69,7 +69,7 @@ import {
   type StatefulSet,
   type V1PodSpec,
 } from "../../src/operator/types/index.ts";
-import { Issuer } from "./issuers.ts";
+import { Issuer } from "./tls/issuers.ts";
 
 export interface VolumeState {
   uid: string;

@@ -5,7 +5,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import type { TLSSocket } from "node:tls";
-import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, writePair, writeText } from "../../rigs/tls/certificates.ts";
 import { askPeer, PeerAgents } from "../../src/peer/index.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
 import { tempDir } from "../server/rig.ts";

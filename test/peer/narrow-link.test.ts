@@ -7,14 +7,14 @@ import { createServer as createSecureServer, request as requestSecurely } from "
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { authority, leaf } from "../../rigs/certificates.ts";
+import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import { type Message, MessageType } from "../../src/core/raft/index.ts";
 import type { Index, Term } from "../../src/core/types.ts";
 import { StreamDecoder } from "../../src/peer/frames.ts";
 import type { TransportOptions } from "../../src/peer/index.ts";
 import { fillSettings } from "../../src/peer/settings.ts";
 import { StreamWriter } from "../../src/peer/stream-writer.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 import { tempDir } from "../server/rig.ts";
 import { entries, holds, message, one, quiet, Rig, testCluster, two } from "./rig.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createSecureContext } from "node:tls";
-import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, writePair, writeText } from "../../rigs/tls/certificates.ts";
 import { localAddress } from "../../src/assembly/network/local-address.ts";
 import { MessageType } from "../../src/core/raft/index.ts";
 import { createClock } from "../../src/io/index.ts";

@@ -16,7 +16,7 @@ import { askPeer, type PeerRequest } from "../../src/peer/index.ts";
 import { endSilentBody } from "../../src/peer/requests.ts";
 import type { Clock, Logger } from "../../src/ports/index.ts";
 import { raftpb } from "../../src/proto/index.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 import { entries, holds, message, one, pair, quiet, Rig, testCluster, two } from "./rig.ts";
 
 const app = (from: number, n: number, bytes = 10) =>

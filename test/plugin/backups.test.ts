@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../rigs/backup-options.ts";
+import { parseOptions } from "../../rigs/storage/backup-options.ts";
 import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { storageUri } from "../../src/operator/cluster/objects/index.ts";

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { EtcdBackupSchedule } from "../../src/operator/types/index.ts";
 import { describeCluster, lastVerified } from "../../src/plugin/status/describe.ts";
 import { problemReasons } from "../../src/plugin/status/problems.ts";
-import { ago, cluster, nowMs, schedule } from "../operator/backup-records.ts";
+import { ago, cluster, nowMs, schedule } from "../operator/backup/records.ts";
 
 /** Each text is a type, a status and a reason. */
 const having = (...texts: string[]): object => ({

@@ -11,6 +11,8 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
 import { connect as connectTls } from "node:tls";
+import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import {
   authority,
   leaf,
@@ -19,9 +21,7 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../rigs/certificates.ts";
-import { freePorts } from "../../rigs/free-ports.ts";
-import { createMembers, Member, quoin } from "../../rigs/members/member.ts";
+} from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import type { Issued } from "../../src/pki/index.ts";

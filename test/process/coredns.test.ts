@@ -5,6 +5,10 @@ import { spawn } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { root } from "../../rigs/checkout.ts";
+import { Page, Shell } from "../../rigs/manual-page.ts";
+import { Member, quoin, toolFolder } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import {
   authority,
   clientTls,
@@ -12,11 +16,7 @@ import {
   writeMemberTls,
   writePair,
   writeText,
-} from "../../rigs/certificates.ts";
-import { root } from "../../rigs/checkout.ts";
-import { freePorts } from "../../rigs/free-ports.ts";
-import { Page, Shell } from "../../rigs/manual-page.ts";
-import { Member, quoin, toolFolder } from "../../rigs/members/member.ts";
+} from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 
 const page = new Page("docs/integrations.md");

@@ -7,11 +7,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
+import { commandLinesWith } from "../../rigs/machine/proc.ts";
 import { Shell } from "../../rigs/manual-page.ts";
-import { commandLinesWith } from "../../rigs/proc.ts";
 import { until } from "../../rigs/until.ts";
-import { tempDir } from "./backup-rig.ts";
-import { run } from "./user-machine.ts";
+import { tempDir } from "./backup/backup-rig.ts";
+import { run } from "./packages/user-machine.ts";
 
 /** The titles of the steps. */
 const stepsOf = (text: string): string[] => text.match(/(?<=^|>)\d\. [^<\n]+/gm) ?? [];

@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "../../rigs/free-ports.ts";
 import { Member, quoin } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import { until } from "../../rigs/until.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";
 

@@ -6,9 +6,9 @@ import { connect, type IncomingHttpHeaders } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
-import { freePorts } from "../../rigs/free-ports.ts";
 import { Member, quoin } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
+import { authority, leaf, writePair, writeText } from "../../rigs/tls/certificates.ts";
 import { Client } from "../../src/client/index.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoin-own-calls-"));

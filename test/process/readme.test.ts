@@ -1,11 +1,11 @@
 // Runs the README's commands as they are written.
-// e2e/quickstart.e2e.ts and e2e/readme.e2e.ts run those for Kubernetes, and e2e/docker.e2e.ts those
+// e2e/quickstart.e2e.ts and e2e/readme.e2e.ts run those for Kubernetes, and e2e/docker/docker.e2e.ts those
 // for Docker.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../rigs/free-ports.ts";
 import { Page, Shell } from "../../rigs/manual-page.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 
 const readme = new Page("README.md");
 

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../rigs/free-ports.ts";
 import { createMembers, type Member, quoin } from "../../rigs/members/member.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
 import { TraceCollector } from "../../rigs/trace-collector.ts";
 import { until } from "../../rigs/until.ts";
 

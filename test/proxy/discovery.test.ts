@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createServer } from "node:tls";
-import { authority, leaf, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, writeText } from "../../rigs/tls/certificates.ts";
 import { Flags, parseFlags, processOutput } from "../../src/cli/index.ts";
 import { createClock, createLogger } from "../../src/io/index.ts";
 import { findEndpoints } from "../../src/proxy/addresses.ts";

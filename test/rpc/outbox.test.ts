@@ -10,7 +10,7 @@ import { SocketWriter } from "../../src/rpc/http2/socket-writer.ts";
 import type { Method } from "../../src/rpc/index.ts";
 import { Account } from "../../src/rpc/server/limits/account.ts";
 import { defaultLimits } from "../../src/rpc/server/limits/limits.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 import { frame, RawClient, start } from "./fixture.ts";
 import { ends, setting, word } from "./scene.ts";
 

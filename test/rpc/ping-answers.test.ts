@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PingAnswers } from "../../src/rpc/server/frames/ping-answers.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 import { frame, RawClient, start } from "./fixture.ts";
 
 const bandwidthPing = Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]);

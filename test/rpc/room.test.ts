@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { seededRandom } from "../../rigs/random.ts";
 import { Place, Room } from "../../src/rpc/index.ts";
 import { largeAnswerBytes, slowStallMs, stallMs } from "../../src/rpc/server/limits/room.ts";
-import { ManualClock } from "../operator/manual-clock.ts";
+import { ManualClock } from "../operator/runtime/manual-clock.ts";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

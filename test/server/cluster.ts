@@ -1,7 +1,7 @@
 /** Runs several members in this process, with real files and an in-memory network. */
 
 import { join } from "node:path";
-import { likeEtcds } from "../../rigs/made-snapshot.ts";
+import { likeEtcds } from "../../rigs/storage/made-snapshot.ts";
 import { membersJson, parseInitialCluster } from "../../src/core/membership/index.ts";
 import { type Message, MessageType } from "../../src/core/raft/index.ts";
 import { hexId, type MemberId } from "../../src/core/types.ts";

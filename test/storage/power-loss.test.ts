@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { LoopDisk, obstacle } from "../../rigs/loop-disk.ts";
+import { LoopDisk, obstacle } from "../../rigs/machine/loop-disk.ts";
 import { createClock, createDisk } from "../../src/io/index.ts";
 import { Backend, openRocksEngine } from "../../src/storage/backend/index.ts";
 import { Wal, type WalSnapshot } from "../../src/storage/wal/index.ts";

@@ -17,7 +17,7 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../rigs/certificates.ts";
+} from "../../rigs/tls/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import { isRevoked, readRevocationLists } from "../../src/tls/crl.ts";
 import { askFor, Rig } from "./rig.ts";

@@ -11,7 +11,7 @@ import {
   revocationList,
   writePair,
   writeText,
-} from "../../rigs/certificates.ts";
+} from "../../rigs/tls/certificates.ts";
 import { TlsContexts } from "../../src/tls/index.ts";
 import { silent } from "../server/rig.ts";
 import { files, recordingLogger } from "./rig.ts";

@@ -22,7 +22,7 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../rigs/certificates.ts";
+} from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import { whereOf } from "../../src/tls/index.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import tls from "node:tls";
-import { authority, leaf, writeMemberTls } from "../../rigs/certificates.ts";
+import { authority, leaf, writeMemberTls } from "../../rigs/tls/certificates.ts";
 import { Authorities, acceptTls } from "../../src/trust/index.ts";
 import { caseNamed } from "../compat/tls/drawn/cases.ts";
 import { encodeCertificate } from "../compat/tls/drawn/certificate.ts";

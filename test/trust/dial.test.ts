@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, type TestContext, test } from "node:test";
 import tls from "node:tls";
-import { authority, leaf, leafOnlyGoAccepts, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, leafOnlyGoAccepts, writeText } from "../../rigs/tls/certificates.ts";
 import { until } from "../../rigs/until.ts";
 import { httpAgents } from "../../src/backup/storage/remote/agents.ts";
 import { dialer, parseEndpoint } from "../../src/client/tls.ts";

@@ -2,8 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { byOpenssl, needsOpenssl, recipes, weakAuthority } from "../../rigs/certificate-recipes.ts";
-import { authority, leaf } from "../../rigs/certificates.ts";
+import {
+  byOpenssl,
+  needsOpenssl,
+  recipes,
+  weakAuthority,
+} from "../../rigs/tls/certificate-recipes.ts";
+import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
 import { tryCertificate } from "../../src/trust/index.ts";
 

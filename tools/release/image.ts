@@ -4,8 +4,8 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { type Architecture, architectures } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
+import { type Architecture, architectures } from "../../rigs/machine/architectures.ts";
 import { run } from "./commands.ts";
 import type { Options } from "./options.ts";
 

@@ -2,8 +2,8 @@
 
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { type Architecture, architectures } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
+import { type Architecture, architectures } from "../../rigs/machine/architectures.ts";
 import { type Home, parseHome } from "./home.ts";
 
 export const usage = `usage: npm run release -- --version X [--home URL] [--registry R] [flags]

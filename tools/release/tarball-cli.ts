@@ -4,8 +4,8 @@
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { architectures } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
+import { architectures } from "../../rigs/machine/architectures.ts";
 import { quoinVersion } from "../../src/lib/version.ts";
 import { buildImage } from "./image.ts";
 import { writeTarball } from "./tarball.ts";

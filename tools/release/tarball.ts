@@ -13,8 +13,8 @@ import {
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import type { Architecture } from "../../rigs/architectures.ts";
 import { root } from "../../rigs/checkout.ts";
+import type { Architecture } from "../../rigs/machine/architectures.ts";
 import { run } from "./commands.ts";
 import type { Image } from "./image.ts";
 import { formatSbom, tarballComponents } from "./sbom.ts";

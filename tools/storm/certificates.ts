@@ -1,11 +1,11 @@
 // The certificates of a round with TLS. The common name of a client's certificate is its user.
 
-import { authority, leaf, writePair, writeText } from "../../rigs/certificates.ts";
+import { authority, leaf, writePair, writeText } from "../../rigs/tls/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
 
 export type User = "root" | "guest";
 
-import type { Identity } from "../../rigs/network.ts";
+import type { Identity } from "../../rigs/network/network.ts";
 
 export interface Certificates {
   /** Shared by all members and their proxies. */

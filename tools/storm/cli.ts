@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { obstacle } from "../../rigs/loop-disk.ts";
+import { obstacle } from "../../rigs/machine/loop-disk.ts";
 import { etcd, quoin, released, toolFolder } from "../../rigs/members/member.ts";
 import { Counts } from "./counts.ts";
 import { Finding } from "./history.ts";

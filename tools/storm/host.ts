@@ -2,10 +2,10 @@
 
 import fs from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../rigs/free-ports.ts";
-import { LoopDisk } from "../../rigs/loop-disk.ts";
+import { LoopDisk } from "../../rigs/machine/loop-disk.ts";
 import { Member, type Program } from "../../rigs/members/member.ts";
-import type { Network } from "../../rigs/network.ts";
+import { freePorts } from "../../rigs/network/free-ports.ts";
+import type { Network } from "../../rigs/network/network.ts";
 import { until } from "../../rigs/until.ts";
 import { Client } from "../../src/client/index.ts";
 import type { FaultPoint } from "../../src/ports/index.ts";

@@ -1,7 +1,7 @@
 // One round of a storm: a new cluster, troubles under load, and the checks of its history.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { Network } from "../../rigs/network.ts";
+import { Network } from "../../rigs/network/network.ts";
 import { until } from "../../rigs/until.ts";
 import { issueCertificates } from "./certificates.ts";
 import { catchUpSeconds, checkBound, checkHashes, mib } from "./check-members.ts";

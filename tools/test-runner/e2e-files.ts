@@ -1,6 +1,6 @@
 // Which e2e files use the test cluster at the same time.
 
-import { basename } from "node:path";
+import { matchesGlob } from "node:path";
 import { firstRelease, latestRelease, releaseBeforeQuotas } from "../../rigs/releases.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { runInOrder } from "./pool.ts";
@@ -10,23 +10,20 @@ import { jobsOf } from "./test-files.ts";
 /** Enough to keep two processors busy. More would only bring the tests nearer to their deadlines. */
 const filesAtOnce = 3;
 
-/** One round follows another. A file that is not listed runs alone, after them. */
+/** One round follows another. Its names are patterns below e2e/. A file that is not listed runs alone, after them. */
 const rounds = [
   // Its `helm install` needs a Kubernetes on which Quoin was never installed.
   { names: "quickstart", hasOwnOperator: false },
   // These change nothing outside their namespace, and may kill their operator.
   {
-    names: `backup backup-copy change continuous copy disaster found-again full-volumes helm hosting
-      import-by-hand import-kills import-recipes import-single import-snapshot import-tls life
-      long-work monitoring outside pairs-certificates pairs-open pairs-password platform
-      point-in-time quorum-loss refuse readme resource-quota restore-sizes scale tls tls-switch users`,
+    names: `backup/{backup,backup-copy,continuous,copy,disaster,found-again,long-work,point-in-time}
+      backup/restore-sizes import/* members/{change,full-volumes,life,quorum-loss,refuse,scale}
+      pairs/{certificates,open,password} tls/*
+      helm hosting monitoring outside platform readme resource-quota users`,
     hasOwnOperator: true,
   },
   // These have two namespaces or no cluster, and leave the operator alone.
-  {
-    names: "fail-back kubeadm standby-room switchover switchover-git switchover-kubernetes",
-    hasOwnOperator: false,
-  },
+  { names: "kubernetes/kubeadm switchover/*", hasOwnOperator: false },
 ];
 
 /**
@@ -40,7 +37,9 @@ const commitsByFile: Readonly<Record<string, readonly string[]>> = {
 };
 
 const roundOf = (file: string): (typeof rounds)[number] | undefined =>
-  rounds.find(({ names }) => names.split(/\s+/).includes(basename(file, ".e2e.ts")));
+  rounds.find(({ names }) =>
+    names.split(/\s+/).some((it) => matchesGlob(file, `e2e/${it}.e2e.ts`)),
+  );
 
 /** Starts the test cluster, runs the files on it, and removes it. */
 export async function runE2eFiles(files: readonly string[], run: Run): Promise<void> {

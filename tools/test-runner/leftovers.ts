@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { childrenOf, processIds, procFile } from "../../rigs/proc.ts";
+import { childrenOf, processIds, procFile } from "../../rigs/machine/proc.ts";
 
 /** Returns a new mark. Its processes are killed when this one ends, also by SIGKILL. */
 export function watchLeftovers(): string {

@@ -2,7 +2,7 @@
 
 import { availableParallelism } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
-import { watchProcessors } from "../../rigs/processors.ts";
+import { watchProcessors } from "../../rigs/machine/processors.ts";
 
 export interface Job {
   /** How long it is expected to take. */

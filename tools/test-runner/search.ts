@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
 import { root } from "../../rigs/checkout.ts";
-import { obstacle } from "../../rigs/loop-disk.ts";
+import { obstacle } from "../../rigs/machine/loop-disk.ts";
 import { goObstacle } from "./commands.ts";
 import { say, Tally } from "./tally.ts";
 

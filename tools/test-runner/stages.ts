@@ -173,5 +173,5 @@ export const stages: readonly Stage[] = [
     // An API server is slow to start, so each of these files runs many files of the subfolders.
     { pattern: "*.test.ts" },
   ),
-  { name: "e2e", files: findFiles("e2e/*.e2e.ts"), prepare: prepareE2e },
+  { name: "e2e", files: findFiles("e2e/**/*.e2e.ts"), prepare: prepareE2e },
 ];

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { obstacle } from "../../../rigs/loop-disk.ts";
+import { obstacle } from "../../../rigs/machine/loop-disk.ts";
+import { obstacle as lacksCompiler } from "../../../rigs/machine/slow-disk.ts";
 import { etcd, programNamed, toolFolder } from "../../../rigs/members/member.ts";
-import { obstacle as lacksCompiler } from "../../../rigs/slow-disk.ts";
 import { rows } from "../../bad-days/rows.ts";
 import type { Trial } from "../../bad-days/stage.ts";
 import { runTrial } from "../../bad-days/trial-process.ts";

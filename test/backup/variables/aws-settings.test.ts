@@ -7,7 +7,7 @@ import { createServer } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { authority, leaf } from "../../../rigs/certificates.ts";
+import { authority, leaf } from "../../../rigs/tls/certificates.ts";
 import type { Variables } from "../../../src/backup/storage/kind.ts";
 import type { S3Options } from "../../../src/backup/storage/s3/options.ts";
 import { environment, fileWith, keysOf, listen, record, request, type Sent, sent } from "./rig.ts";

@@ -22,7 +22,7 @@ import { after, before, describe, test } from "node:test";
 import { parse } from "yaml";
 import { root } from "../../../rigs/checkout.ts";
 import { isInPath } from "../../../rigs/commands.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { obstacle, SlowDisk } from "../../../rigs/machine/slow-disk.ts";
 import { Page } from "../../../rigs/manual-page.ts";
 import {
   bareEnvironment,
@@ -30,9 +30,9 @@ import {
   type Member,
   quoin,
 } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { quoinEntry } from "../../../rigs/programs.ts";
 import { Prometheus } from "../../../rigs/prometheus.ts";
-import { obstacle, SlowDisk } from "../../../rigs/slow-disk.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import { ClientAdmin } from "../../../src/operator/etcd/index.ts";

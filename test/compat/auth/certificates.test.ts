@@ -6,9 +6,9 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
 import { Client, type ClientOptions, RpcError } from "../../../src/client/index.ts";
 
 const real = etcd();

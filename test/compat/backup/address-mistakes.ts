@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { s3Domain } from "../../../rigs/s3-programs.ts";
-import type { S3Server } from "../../../rigs/s3-server.ts";
+import { s3Domain } from "../../../rigs/storage/s3-programs.ts";
+import type { S3Server } from "../../../rigs/storage/s3-server.ts";
 import { failsAs, get, listed, openByFlags, put } from "./contract.ts";
 
 /** The server has the bucket "backups". With `hosts`, it also takes a bucket from the host's name. */

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { startAzurite, startGcs } from "../../../rigs/storage/cloud-emulators.ts";
 import { Site } from "../../process/undo/rig.ts";
 import { destinationContract, failsAs, listed, openByFlags as open } from "./contract.ts";
 

@@ -5,11 +5,11 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
-import { startAzurite, startGcs } from "../../../rigs/cloud-emulators.ts";
-import { S3Server } from "../../../rigs/s3-server.ts";
-import { lacksTinyproxy, startTinyproxy } from "../../../rigs/tinyproxy.ts";
-import { startJobWith } from "../../process/backup-rig.ts";
+import { lacksTinyproxy, startTinyproxy } from "../../../rigs/network/tinyproxy.ts";
+import { startAzurite, startGcs } from "../../../rigs/storage/cloud-emulators.ts";
+import { S3Server } from "../../../rigs/storage/s3-server.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
+import { startJobWith } from "../../process/backup/backup-rig.ts";
 import { destinationContract, openByFlags } from "./contract.ts";
 
 if (lacksTinyproxy) test("storages through a proxy", { skip: lacksTinyproxy });

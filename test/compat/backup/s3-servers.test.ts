@@ -9,8 +9,8 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { lacksConda } from "../../../rigs/ready-made.ts";
-import { lacksApt, minioKmsKey } from "../../../rigs/s3-programs.ts";
-import { S3Server } from "../../../rigs/s3-server.ts";
+import { lacksApt, minioKmsKey } from "../../../rigs/storage/s3-programs.ts";
+import { S3Server } from "../../../rigs/storage/s3-server.ts";
 import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import { addressMistakes } from "./address-mistakes.ts";
 import {

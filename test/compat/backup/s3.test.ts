@@ -9,9 +9,9 @@ import { createServer, request as forward } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { mayMount } from "../../../rigs/may-mount.ts";
-import { S3Server } from "../../../rigs/s3-server.ts";
-import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
+import { mayMount } from "../../../rigs/machine/may-mount.ts";
+import { TcpProxy } from "../../../rigs/network/tcp-proxy.ts";
+import { S3Server } from "../../../rigs/storage/s3-server.ts";
 import { until } from "../../../rigs/until.ts";
 import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import {

@@ -3,19 +3,19 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
+import { execute } from "../../../rigs/commands.ts";
+import { Page, Shell } from "../../../rigs/manual-page.ts";
+import { type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { launchers } from "../../../rigs/programs.ts";
+import { needsOpenssl, weakAuthority } from "../../../rigs/tls/certificate-recipes.ts";
 import {
   authority,
   leaf,
   revocationList,
   writeMemberTls,
   writeText,
-} from "../../../rigs/certificates.ts";
-import { execute } from "../../../rigs/commands.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { Page, Shell } from "../../../rigs/manual-page.ts";
-import { type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
-import { launchers } from "../../../rigs/programs.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Authority } from "../../../src/pki/index.ts";
 import {

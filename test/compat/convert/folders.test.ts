@@ -15,7 +15,7 @@ import {
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
-import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
+import { LoopDisk, obstacle } from "../../../rigs/machine/loop-disk.ts";
 import { etcd, type Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
 import { fillDisk } from "../../../rigs/members/small-disks.ts";
 import { saveSnapshot } from "../../../rigs/members/snapshots.ts";

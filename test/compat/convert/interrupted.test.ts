@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } f
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
-import { LoopDisk, obstacle } from "../../../rigs/loop-disk.ts";
-import { mayMount } from "../../../rigs/may-mount.ts";
+import { LoopDisk, obstacle } from "../../../rigs/machine/loop-disk.ts";
+import { mayMount } from "../../../rigs/machine/may-mount.ts";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { converting, failedStart, failingAt, look, needsEtcd, run, started, used } from "./rig.ts";

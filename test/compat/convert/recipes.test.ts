@@ -5,12 +5,12 @@ import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { recipes } from "../../../rigs/certificate-recipes.ts";
-import { clientTls, writeMemberTls } from "../../../rigs/certificates.ts";
 import { isInPath } from "../../../rigs/commands.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { launchers } from "../../../rigs/programs.ts";
+import { recipes } from "../../../rigs/tls/certificate-recipes.ts";
+import { clientTls, writeMemberTls } from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { checkConversion, converting, look, needsEtcd, run, started } from "./rig.ts";
 

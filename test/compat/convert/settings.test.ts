@@ -5,16 +5,16 @@ import { appendFileSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { enableAuth, password } from "../../../rigs/load.ts";
+import { etcd, Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import {
   authority,
   clientTls,
   leaf,
   writeMemberTls,
   writeText,
-} from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { enableAuth, password } from "../../../rigs/load.ts";
-import { etcd, Member, quoin } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { converting, failedStart, look, needsEtcd, started, stateOf, used } from "./rig.ts";

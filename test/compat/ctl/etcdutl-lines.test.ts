@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { execute, freshServer, type Line, ours, run, skip, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";
 

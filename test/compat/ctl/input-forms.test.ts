@@ -7,7 +7,7 @@ import { lstatSync, readFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import { execute, freshServer, ours, run, skip, type Tool, theirs } from "./command-lines.ts";

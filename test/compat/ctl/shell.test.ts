@@ -13,7 +13,7 @@ import {
   start,
   statusOf,
 } from "../../../rigs/broken-outputs.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
 import { etcd35, needsEtcd35, put, realEtcdctl, startCluster } from "../v2/tools.ts";

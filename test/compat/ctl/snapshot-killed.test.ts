@@ -7,9 +7,9 @@ import { on } from "node:events";
 import { existsSync, mkdirSync, readdirSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
 import { quoin } from "../../../rigs/members/member.ts";
-import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../../rigs/network/tcp-proxy.ts";
+import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import {
   attempt,
   ended,

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { root } from "../../../rigs/checkout.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { bareEnvironment, Member, type Program, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { launchers } from "../../../rigs/programs.ts";
 
 export type Owner = "etcd" | "quoin";

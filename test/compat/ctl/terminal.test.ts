@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import type { Member } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { freshServer, ours, skip, type Tool, theirs } from "./command-lines.ts";
 import { scratch } from "./snapshot-tools.ts";

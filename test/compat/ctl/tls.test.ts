@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, type Program, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
 
 const real = etcd();
 const skip = real === undefined ? "real etcd needs Go to build" : false;

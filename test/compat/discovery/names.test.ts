@@ -9,7 +9,6 @@ import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/certificates.ts";
 import {
   bareEnvironment,
   Member,
@@ -18,6 +17,7 @@ import {
   toolFolder,
 } from "../../../rigs/members/member.ts";
 import { quoinEntry } from "../../../rigs/programs.ts";
+import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 
 const setUp = `ip link set lo up; ip addr add fd00::a/128 dev lo nodad

@@ -6,9 +6,9 @@ import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import type { Client } from "../../../src/client/index.ts";
 

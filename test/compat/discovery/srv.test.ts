@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { NameServer } from "./name-server.ts";
 
 const real = etcd();

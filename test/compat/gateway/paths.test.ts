@@ -7,8 +7,8 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { createMembers, etcd, type Member, programNamed } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 
 const programs = [etcd(), programNamed(undefined)];
 const skip = programs.includes(undefined) ? "real etcd needs Go to build" : false;

@@ -14,7 +14,7 @@ import {
   type EtcdRestore,
   type RestorePhase,
 } from "../../../src/operator/types/index.ts";
-import * as records from "../../operator/backup-records.ts";
+import * as records from "../../operator/backup/records.ts";
 import { resting, unfinished } from "../../operator/health/states.ts";
 
 const [tools] = await buildTools(["flux-apply"]);

@@ -9,15 +9,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { crc32 } from "node:zlib";
+import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import {
   authority,
   clientTls,
   leaf,
   writeMemberTls,
   writePair,
-} from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { Member, type MemberOptions, quoin, toolFolder } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { op } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, Member } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { type Issued, issueLeaf, makeAuthority } from "../../../src/pki/index.ts";
 

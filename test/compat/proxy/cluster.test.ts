@@ -4,15 +4,15 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import {
   authority,
   clientTls,
   leaf,
   writeMemberTls,
   writePair,
-} from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { Member, quoin, toolFolder } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import {

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createServer } from "node:tls";
+import { quoin } from "../../../rigs/members/member.ts";
 import {
   authority,
   clientTls,
@@ -12,8 +13,7 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../../rigs/certificates.ts";
-import { quoin } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { ours, scratch, startCluster, startProxy } from "./rig.ts";

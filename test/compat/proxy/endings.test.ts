@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { v3lockpb } from "../../../src/proto/index.ts";

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { etcdctl, needsEtcd, ours, refusal, startCluster, startProxy, theirs } from "./rig.ts";
 

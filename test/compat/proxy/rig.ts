@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   bareEnvironment,
   createMembers,
@@ -17,6 +16,7 @@ import {
   programNamed,
   toolFolder,
 } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
 
 export const theirs = etcd() as Program;

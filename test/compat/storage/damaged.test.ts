@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { before, test } from "node:test";
-import { makeBolt, makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { makeBolt, makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import {

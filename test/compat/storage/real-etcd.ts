@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, toolFolder } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 
 /** etcdctl's default timeouts of 2 and 5 s are too short on a busy machine. */
 export const patience = ["--dial-timeout=30s", "--command-timeout=60s"];

@@ -11,6 +11,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import type { ConnectionOptions } from "node:tls";
+import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import {
   authority,
   leaf,
@@ -18,9 +20,7 @@ import {
   serialOf,
   writePair,
   writeText,
-} from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { etcd, Member, type Program, quoin } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
 
 const real = etcd();

@@ -5,9 +5,9 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { writeText } from "../../../rigs/certificates.ts";
 import { missingTools, startApiServer } from "../../../rigs/kube/api-server.ts";
 import { createMembers, type Member, quoin } from "../../../rigs/members/member.ts";
+import { writeText } from "../../../rigs/tls/certificates.ts";
 import { TraceCollector } from "../../../rigs/trace-collector.ts";
 import { until } from "../../../rigs/until.ts";
 

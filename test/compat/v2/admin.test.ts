@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { type Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { etcd35, masked, needsEtcd35, put, startPair } from "./tools.ts";
 

@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
 import { launch, needsEtcd35, ours, realEtcdctl } from "./tools.ts";
 
 test("a certificate names the v2 user, for both etcdctl", needsEtcd35, async (t) => {

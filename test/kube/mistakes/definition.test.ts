@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { operatorToken } from "../../../rigs/kube/api-server.ts";
 import {
   api,
@@ -18,10 +17,11 @@ import {
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { Issuer } from "../../operator/issuers.ts";
+import { Issuer } from "../../operator/tls/issuers.ts";
 import { check } from "../rig/check.ts";
 import "../rig/server.ts";
 

@@ -1,7 +1,6 @@
 // Tests idle watches on the oldest Kubernetes.
 
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { operatorToken } from "../../../rigs/kube/api-server.ts";
 import {
   applyObject,
@@ -10,10 +9,11 @@ import {
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { Operator } from "../../../src/operator/operator.ts";
 import { parseOptions } from "../../../src/operator/options.ts";
-import { hastyWatches } from "../../operator/hasty-watches.ts";
+import { hastyWatches } from "../../operator/runtime/hasty-watches.ts";
 import "../rig/server.ts";
 
 test("an idle operator stays healthy without bookmarks", { skip }, async () => {

@@ -19,7 +19,7 @@ import { buildCertificate, leavesOf } from "../../../src/operator/cluster/object
 import { isNotFound } from "../../../src/operator/runtime/index.ts";
 import { type KubeObject, resources, type Secret } from "../../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../../src/pki/index.ts";
-import { Issuer } from "../../operator/issuers.ts";
+import { Issuer } from "../../operator/tls/issuers.ts";
 import { admittedClients } from "../rig/admitted-clients.ts";
 import {
   createAuthority,

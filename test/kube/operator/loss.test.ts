@@ -17,7 +17,7 @@ import {
 import { until } from "../../../rigs/until.ts";
 import { resource } from "../../../src/operator/runtime/resource.ts";
 import { resources, type Volume } from "../../../src/operator/types/index.ts";
-import { localVolume } from "../../operator/local-volumes.ts";
+import { localVolume } from "../../operator/recovery/local-volumes.ts";
 import "../rig/server.ts";
 
 test("a member whose volume is deleted is replaced, if the user allows it", {

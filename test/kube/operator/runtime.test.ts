@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { admin, operatorToken } from "../../../rigs/kube/api-server.ts";
 import { api, type Running, server, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock, createLogger, createRandom } from "../../../src/io/index.ts";
 import { withMountWarnings } from "../../../src/operator/cluster/observe/workloads/mounts.ts";

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { scopedToken } from "../../../rigs/kube/api-server.ts";
 import { api, condition, make, skip, startOperator } from "../../../rigs/kube/environment.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";

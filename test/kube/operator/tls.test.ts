@@ -15,7 +15,7 @@ import { until } from "../../../rigs/until.ts";
 import { resources, type Secret } from "../../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../../src/pki/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { Issuer } from "../../operator/issuers.ts";
+import { Issuer } from "../../operator/tls/issuers.ts";
 import "../rig/server.ts";
 
 const field = async (secret: string, key: string): Promise<string> => {

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { operatorToken } from "../../../rigs/kube/api-server.ts";
 import {
   api,
@@ -23,6 +22,7 @@ import {
   withoutRight,
 } from "../../../rigs/kube/environment.ts";
 import type { Member } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { NotYet, until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";
@@ -36,7 +36,7 @@ import {
   type Secret,
 } from "../../../src/operator/types/index.ts";
 import { readCertificate } from "../../../src/pki/index.ts";
-import { tempDir } from "../../process/backup-rig.ts";
+import { tempDir } from "../../process/backup/backup-rig.ts";
 import { filesOf, startRealMember } from "../rig/admitted-clients.ts";
 import {
   createAuthority,

@@ -8,7 +8,7 @@ import { createClock } from "../../../src/io/index.ts";
 import { labelZone } from "../../../src/operator/cluster/objects/index.ts";
 import { GoneNodes, NodeReader } from "../../../src/operator/cluster/observe/index.ts";
 import { resource } from "../../../src/operator/runtime/resource.ts";
-import { localVolume, pendingMember } from "../../operator/local-volumes.ts";
+import { localVolume, pendingMember } from "../../operator/recovery/local-volumes.ts";
 import "../rig/server.ts";
 
 const nodes = resource("v1", "Node", "nodes");

@@ -33,7 +33,7 @@ import {
   type Secret,
 } from "../../../src/operator/types/index.ts";
 import { isIssuedBy } from "../../../src/pki/index.ts";
-import { tempDir } from "../../process/backup-rig.ts";
+import { tempDir } from "../../process/backup/backup-rig.ts";
 import { filesOf } from "../rig/admitted-clients.ts";
 import {
   createAuthority,

@@ -1,10 +1,10 @@
 // A real member on loopback, with the Secret and the TLS flags that a cluster's pods get.
 
 import { get, type RequestOptions } from "node:https";
-import { writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { api, getCluster } from "../../../rigs/kube/environment.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { writeText } from "../../../rigs/tls/certificates.ts";
 import {
   memberSecretName,
   operatorSecretName,
@@ -12,7 +12,7 @@ import {
 } from "../../../src/operator/cluster/objects/index.ts";
 import { textOf } from "../../../src/operator/cluster/observe/index.ts";
 import { resources, type Secret } from "../../../src/operator/types/index.ts";
-import { tempDir } from "../../process/backup-rig.ts";
+import { tempDir } from "../../process/backup/backup-rig.ts";
 
 export async function filesOf(name: string) {
   const secret = await api.get<Secret>(resources.secrets, "default", name);

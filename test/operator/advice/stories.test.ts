@@ -10,12 +10,12 @@ import {
   remedyText,
   restoreObstacle,
 } from "../../../src/operator/types/index.ts";
-import { harm } from "../losses.ts";
 import { sides } from "../pair/bucket.ts";
 import { loseQuorum, recover } from "../pair/disasters.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import type { PairSite } from "../pair/pair-site.ts";
-import { playRestore } from "../restores.ts";
+import { harm } from "../recovery/losses.ts";
+import { playRestore } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { standbySpec } from "../switchover/site.ts";
 import { World } from "../world.ts";

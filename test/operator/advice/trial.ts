@@ -9,12 +9,12 @@ import {
   isStandby,
   remedyText,
 } from "../../../src/operator/types/index.ts";
-import { harm } from "../losses.ts";
 import { type Side, sides } from "../pair/bucket.ts";
 import { loseQuorum, recover, restoreInPlace } from "../pair/disasters.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { type PairSite, podObstacles } from "../pair/pair-site.ts";
 import type { Pick } from "../platform/events.ts";
+import { harm } from "../recovery/losses.ts";
 import { type Offer, User } from "./user.ts";
 
 type Spec = Partial<EtcdClusterSpec>;

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { harm } from "../losses.ts";
+import { harm } from "../recovery/losses.ts";
 import { reconcile, run } from "../story.ts";
 import { SharedStorage, Site, standbySpec } from "../switchover/site.ts";
 import { World } from "../world.ts";

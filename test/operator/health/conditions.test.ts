@@ -8,7 +8,7 @@ import {
   isHandedOver,
   summaryConditions,
 } from "../../../src/operator/types/index.ts";
-import { AuthWorld } from "../auth-world.ts";
+import { AuthWorld } from "../auth/auth-world.ts";
 import type { Side } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { planAuth } from "../status/checked-plans.ts";

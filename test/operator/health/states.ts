@@ -11,8 +11,8 @@ import {
   type EtcdUser,
   summaryConditions,
 } from "../../../src/operator/types/index.ts";
-import { AuthWorld } from "../auth-world.ts";
-import { observedSchedule, schedule } from "../backup-records.ts";
+import { AuthWorld } from "../auth/auth-world.ts";
+import { observedSchedule, schedule } from "../backup/records.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { planAuth, planSchedule } from "../status/checked-plans.ts";
 import { run } from "../story.ts";

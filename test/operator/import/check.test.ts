@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
-import { leaf } from "../../../rigs/certificates.ts";
+import { needsOpenssl, weakAuthority } from "../../../rigs/tls/certificate-recipes.ts";
+import { leaf } from "../../../rigs/tls/certificates.ts";
 import type { ObserveContext } from "../../../src/operator/cluster/observe/context.ts";
 import { isRolling } from "../../../src/operator/cluster/observe/import.ts";
 import { observeTls } from "../../../src/operator/cluster/observe/secrets.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../rigs/backup-options.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
 import { annotationTemplate, buildLookUpJob } from "../../../src/operator/cluster/objects/index.ts";
 import type {
@@ -11,8 +11,8 @@ import type {
 } from "../../../src/operator/cluster/observe/index.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
 import { conditionOf, type EtcdClusterSpec } from "../../../src/operator/types/index.ts";
-import { cluster, failure, manifest, success } from "../backup-records.ts";
-import { playRestore } from "../restores.ts";
+import { cluster, failure, manifest, success } from "../backup/records.ts";
+import { playRestore } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 

@@ -13,7 +13,7 @@ import {
   type EtcdRestore,
   type KubeObject,
 } from "../../../src/operator/types/index.ts";
-import { backup, cluster, nowMs, schedule, success } from "../backup-records.ts";
+import { backup, cluster, nowMs, schedule, success } from "../backup/records.ts";
 import { planRestore } from "../status/checked-plans.ts";
 
 const file = "20260101T000000Z-0a0b0c0d.db.zst";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../rigs/backup-options.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import {
   annotationTemplate,
   buildSeedJob,
@@ -25,7 +25,7 @@ import {
   type Job,
   type KubeObject,
 } from "../../../src/operator/types/index.ts";
-import { backup, cluster, failure, nowMs, schedule, success } from "../backup-records.ts";
+import { backup, cluster, failure, nowMs, schedule, success } from "../backup/records.ts";
 import { planRestore } from "../status/checked-plans.ts";
 
 const storage = { s3: { bucket: "b", prefix: "p" } };

@@ -17,7 +17,7 @@ import { recordChoice, verdictOf } from "../../../src/backup/switchover/verdict.
 import type { ListingRange, StoredObject } from "../../../src/backup/types.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
 import { MemoryDestination } from "../../backup/memory-destination.ts";
-import { failure, success } from "../backup-records.ts";
+import { failure, success } from "../backup/records.ts";
 
 export const sides = ["ns/a", "ns/b"] as const;
 export type Side = (typeof sides)[number];

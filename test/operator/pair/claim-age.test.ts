@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ClaimTimes } from "../../../src/operator/cluster/claim-times.ts";
 import { buildClaimJob } from "../../../src/operator/cluster/objects/index.ts";
 import { observeStandaloneJob } from "../../../src/operator/cluster/observe/recovery/look-up.ts";
-import { schedule } from "../backup-records.ts";
+import { schedule } from "../backup/records.ts";
 import { defaultImage, now } from "../story.ts";
 import { manifest, Pair } from "./pair.ts";
 

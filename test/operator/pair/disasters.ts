@@ -1,7 +1,7 @@
 /** What befalls a side, and the repairs that start new members on it. */
 
 import { isFinal, restoreObstacle } from "../../../src/operator/types/index.ts";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import type { Pair } from "./pair.ts";
 import type { PairSite } from "./pair-site.ts";
 

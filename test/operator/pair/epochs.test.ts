@@ -6,7 +6,7 @@ import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
 import { withClusterProblem } from "../../../src/operator/restore/plan/types.ts";
 import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
 import { describePair, handoverWork } from "../../../src/plugin/status/handover.ts";
-import { harm } from "../losses.ts";
+import { harm } from "../recovery/losses.ts";
 import { type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, type Pair } from "./pair.ts";

@@ -1,7 +1,7 @@
 /** One side of a pair. Its Jobs and its archiver move data through the bucket, as their flags and variables say. */
 
 import assert from "node:assert/strict";
-import { parseOptions } from "../../../rigs/backup-options.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import { claimHandover, readHandover } from "../../../src/backup/archive/index.ts";
 import { runClaim } from "../../../src/backup/epochs/command.ts";
 import { EpochWatch } from "../../../src/backup/epochs/watch.ts";
@@ -32,7 +32,7 @@ import {
   isStandby,
   type Job,
 } from "../../../src/operator/types/index.ts";
-import { failure, schedule } from "../backup-records.ts";
+import { failure, schedule } from "../backup/records.ts";
 import { SharedStorage, Site } from "../switchover/site.ts";
 import { Refused } from "../world.ts";
 import { type Bucket, type Data, done, otherThan, type Side, type Surroundings } from "./bucket.ts";

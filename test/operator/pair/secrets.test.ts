@@ -14,7 +14,7 @@ import { observeJobSecrets } from "../../../src/operator/cluster/observe/workloa
 import { plan } from "../../../src/operator/cluster/plan/index.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
 import { type ClusterStandby, consentFor } from "../../../src/operator/types/index.ts";
-import { cluster, schedule } from "../backup-records.ts";
+import { cluster, schedule } from "../backup/records.ts";
 import { defaultImage } from "../story.ts";
 import { sides } from "./bucket.ts";
 import { manifest, Pair } from "./pair.ts";

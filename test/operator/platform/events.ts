@@ -5,7 +5,7 @@ import {
   quantityBytes,
   storageSize,
 } from "../../../src/operator/cluster/objects/index.ts";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { largeNodeMiB, type Platform } from "./platform.ts";
 import { serving } from "./rules.ts";
 

@@ -11,7 +11,7 @@ import { needsHeadroom } from "../../../src/operator/cluster/observe/workloads/h
 import { resizeTargets } from "../../../src/operator/cluster/observe/workloads/memory.ts";
 import { timeText } from "../../../src/operator/runtime/index.ts";
 import type { V1PodSpec } from "../../../src/operator/types/index.ts";
-import { votersOf } from "../losses.ts";
+import { votersOf } from "../recovery/losses.ts";
 import { type PodState, type SetState, World } from "../world.ts";
 import { type Memory, type Policy, refusal, roomOf } from "./admission.ts";
 import { type Driver, expand } from "./driver.ts";

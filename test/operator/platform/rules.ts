@@ -2,7 +2,7 @@
 
 import { quantityBytes, storageSize } from "../../../src/operator/cluster/objects/index.ts";
 import { conditionOf } from "../../../src/operator/types/index.ts";
-import { votersOf } from "../losses.ts";
+import { votersOf } from "../recovery/losses.ts";
 import type { VolumeState } from "../world.ts";
 import type { Platform } from "./platform.ts";
 

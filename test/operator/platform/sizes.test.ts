@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { told } from "../retire/rig.ts";
 import type { Policy } from "./admission.ts";
 import { Operator } from "./operator.ts";

@@ -7,7 +7,7 @@ import {
   labelCluster,
   labelZone,
 } from "../../../src/operator/cluster/objects/index.ts";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { drivers } from "./driver.ts";
 import {
   blockades,

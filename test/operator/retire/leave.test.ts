@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { reconcile, run, stepText } from "../story.ts";
 import type { World } from "../world.ts";
 import { after, changes, formed, place, told } from "./rig.ts";

@@ -1,7 +1,7 @@
 /** Helpers for the tests of sick members, other storage and zones. */
 import { LastAnswers } from "../../../src/operator/cluster/last-answers.ts";
 import type { ConditionType, EtcdClusterSpec } from "../../../src/operator/types/index.ts";
-import { votersOf } from "../losses.ts";
+import { votersOf } from "../recovery/losses.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";
 

@@ -6,7 +6,7 @@ import { saveCommand } from "../../../src/operator/backup/objects/jobs.ts";
 import { keptVolumesMax } from "../../../src/operator/cluster/plan/facts/loss.ts";
 import { sickVolumesMax } from "../../../src/operator/cluster/plan/members/sick.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { harm, votersOf } from "../losses.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { defaultImage, run } from "../story.ts";
 import type { World } from "../world.ts";
 import { after, changes, formed, makeOlder, told } from "./rig.ts";

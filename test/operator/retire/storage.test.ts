@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { quotaFlag } from "../../../src/operator/cluster/objects/index.ts";
-import { harm, votersOf } from "../losses.ts";
-import { requestNamed } from "../restores.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
+import { requestNamed } from "../recovery/restores.ts";
 import { run } from "../story.ts";
 import type { World } from "../world.ts";
 import { after, changes, formed, makeOlder, told } from "./rig.ts";

@@ -14,8 +14,8 @@ import {
   issuerGrant,
   mayUse,
 } from "../../../src/operator/types/index.ts";
-import { AuthWorld } from "../auth-world.ts";
-import { harm, votersOf } from "../losses.ts";
+import { AuthWorld } from "../auth/auth-world.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";
 

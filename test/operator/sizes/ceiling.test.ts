@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { playRestore, requestNamed } from "../restores.ts";
+import { playRestore, requestNamed } from "../recovery/restores.ts";
 import { changes, formed, told } from "../retire/rig.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";

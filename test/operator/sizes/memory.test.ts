@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { buildSeedJob, type SeedSource } from "../../../src/operator/cluster/objects/index.ts";
 import { refusedPod } from "../../../src/operator/cluster/observe/workloads/events.ts";
 import type { EtcdCluster } from "../../../src/operator/types/index.ts";
-import { requestNamed } from "../restores.ts";
+import { requestNamed } from "../recovery/restores.ts";
 import { after, changes, formed, told } from "../retire/rig.ts";
 import { defaultImage, run } from "../story.ts";
 import type { World } from "../world.ts";

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lossOf } from "../../../src/operator/cluster/plan/facts/loss.ts";
-import { harm, votersOf } from "../losses.ts";
-import { requestNamed } from "../restores.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
+import { requestNamed } from "../recovery/restores.ts";
 import { changes, formed, told } from "../retire/rig.ts";
 import { run } from "../story.ts";
 import type { World } from "../world.ts";

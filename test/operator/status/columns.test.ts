@@ -8,7 +8,7 @@ import {
   consentFor,
   type EtcdBackupSchedule,
 } from "../../../src/operator/types/index.ts";
-import { schedule } from "../backup-records.ts";
+import { schedule } from "../backup/records.ts";
 import { sides } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { run } from "../story.ts";

@@ -12,10 +12,10 @@ import {
   remedyText,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { failure, schedule } from "../backup-records.ts";
+import { failure, schedule } from "../backup/records.ts";
 import { sides } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
-import { requestNamed } from "../restores.ts";
+import { requestNamed } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 

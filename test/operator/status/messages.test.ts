@@ -13,7 +13,7 @@ import {
   inResourceTerms,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import * as records from "../backup-records.ts";
+import * as records from "../backup/records.ts";
 import { planSchedule } from "./checked-plans.ts";
 import { brokenRule } from "./message-rules.ts";
 

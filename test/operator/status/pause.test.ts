@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conditionOf, remedyText } from "../../../src/operator/types/index.ts";
-import { harm, votersOf } from "../losses.ts";
-import { playRestore } from "../restores.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
+import { playRestore } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 

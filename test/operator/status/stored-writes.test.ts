@@ -9,9 +9,9 @@ import type {
   EtcdBackupSchedule,
   EtcdBackupStatus,
 } from "../../../src/operator/types/index.ts";
-import { backup, schedule } from "../backup-records.ts";
-import { harm } from "../losses.ts";
-import { playRestore } from "../restores.ts";
+import { backup, schedule } from "../backup/records.ts";
+import { harm } from "../recovery/losses.ts";
+import { playRestore } from "../recovery/restores.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { harm, votersOf } from "../losses.ts";
-import { requestNamed } from "../restores.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
+import { requestNamed } from "../recovery/restores.ts";
 import { after, formed, told } from "../retire/rig.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";

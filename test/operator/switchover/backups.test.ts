@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../rigs/backup-options.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import { type ArchiverStatus, handoverStatusMessage } from "../../../src/backup/index.ts";
 import { archiverReplicas } from "../../../src/operator/backup/objects/archiver.ts";
 import { isSuspended } from "../../../src/operator/backup/objects/cron-job.ts";
@@ -18,7 +18,7 @@ import {
   type EtcdCluster,
   isIdleWithCluster,
 } from "../../../src/operator/types/index.ts";
-import { ago, cluster, done, image, observedSchedule, schedule } from "../backup-records.ts";
+import { ago, cluster, done, image, observedSchedule, schedule } from "../backup/records.ts";
 import { planSchedule } from "../status/checked-plans.ts";
 
 const handover: ClusterHandover = {

@@ -23,7 +23,7 @@ import {
   isHandingOver,
   type StandbySpec,
 } from "../../../src/operator/types/index.ts";
-import { schedule } from "../backup-records.ts";
+import { schedule } from "../backup/records.ts";
 import { Refused, World } from "../world.ts";
 
 /** What the two sides share. Handovers are listed by their ID. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LastAnswers } from "../../../src/operator/cluster/last-answers.ts";
 import type { EtcdClusterSpec } from "../../../src/operator/types/index.ts";
-import { harm } from "../losses.ts";
+import { harm } from "../recovery/losses.ts";
 import { reconcile, run } from "../story.ts";
 import { SharedStorage, Site, standbySpec } from "./site.ts";
 

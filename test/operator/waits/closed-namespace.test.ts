@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { resources } from "../../../src/operator/types/index.ts";
-import { done } from "../backup-records.ts";
+import { done } from "../backup/records.ts";
 import { Site } from "./site.ts";
 
 const plain = { tls: { client: { mode: "Disabled" }, peer: { mode: "Disabled" } } };

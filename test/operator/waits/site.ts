@@ -19,7 +19,7 @@ import {
   resources,
   type StatefulSet,
 } from "../../../src/operator/types/index.ts";
-import { ManualClock } from "../manual-clock.ts";
+import { ManualClock } from "../runtime/manual-clock.ts";
 import { MemoryApi } from "./memory-api.ts";
 
 const flags = [

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { needsOpenssl, weakAuthority } from "../../../rigs/certificate-recipes.ts";
+import { needsOpenssl, weakAuthority } from "../../../rigs/tls/certificate-recipes.ts";
 import {
   type Authority,
   isIssuedBy,

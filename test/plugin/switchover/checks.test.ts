@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { authority } from "../../../rigs/certificates.ts";
+import { authority } from "../../../rigs/tls/certificates.ts";
 import { object, secret } from "../import/namespace.ts";
 import { certificate, Sites } from "./sites.ts";
 

@@ -1,6 +1,6 @@
 /** Two clusters in memory, with a toy operator that takes one step whenever the plugin pauses. */
 import { generateIdentity } from "age-encryption";
-import { authority, leaf } from "../../../rigs/certificates.ts";
+import { authority, leaf } from "../../../rigs/tls/certificates.ts";
 import { type KubeApi, KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
 import {
   consentsTo,

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { buildTools } from "../../../rigs/commands.ts";
 import { quoin } from "../../../rigs/members/member.ts";
-import { S3Server } from "../../../rigs/s3-server.ts";
+import { S3Server } from "../../../rigs/storage/s3-server.ts";
 import { backupCommands } from "../../../src/backup/flags/commands.ts";
 import { lookBackCommands } from "../../../src/commands/look-back/index.ts";
 import { Site } from "../undo/rig.ts";

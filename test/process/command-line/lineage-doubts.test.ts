@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { etcd, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { Site } from "../undo/rig.ts";
 import { Daemon, dryRun, memberOf, replaceData, reportOf, revisionsIn, save } from "./rig.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseOptions } from "../../../rigs/backup-options.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { runJob } from "../../../src/backup/run.ts";
 import { copy } from "../../../src/backup/save/copy.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { authority, leaf, writePair, writeText } from "../../../rigs/certificates.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { authority, leaf, writePair, writeText } from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { Site } from "../undo/rig.ts";
 import { backupsOf, Daemon } from "./rig.ts";

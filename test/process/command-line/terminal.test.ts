@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { after, test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { Site } from "../undo/rig.ts";
 import { Daemon } from "./rig.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { type Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client, op } from "../../../src/client/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";

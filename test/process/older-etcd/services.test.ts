@@ -9,7 +9,7 @@ import { createMembers, type Member, quoin } from "../../../rigs/members/member.
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, unpackEntries } from "../../../src/client/archive/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { contents, filesBelow, runJob } from "../backup-rig.ts";
+import { contents, filesBelow, runJob } from "../backup/backup-rig.ts";
 import { MixedCluster, releases, rootUser, needsGo as skip } from "./rig.ts";
 
 for (const [tool, version] of releases.slice(0, -1)) {

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
-import { writeText } from "../../../rigs/certificates.ts";
+import { writeText } from "../../../rigs/tls/certificates.ts";
 import { runTroubles, testOptions } from "./troubles.ts";
 
 const tokenFlag = (folder: string): string =>

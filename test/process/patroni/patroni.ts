@@ -6,9 +6,9 @@ import { once } from "node:events";
 import { globSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { writeText } from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { bareEnvironment } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { writeText } from "../../../rigs/tls/certificates.ts";
 
 export interface PatroniOptions {
   /** The folder of the tool. */

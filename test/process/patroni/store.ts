@@ -5,17 +5,17 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { LoopDisk } from "../../../rigs/machine/loop-disk.ts";
+import { Page } from "../../../rigs/manual-page.ts";
+import { Member, type Program, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import {
   authority,
   clientTls,
   leaf,
   writeMemberTls,
   writePair,
-} from "../../../rigs/certificates.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { LoopDisk } from "../../../rigs/loop-disk.ts";
-import { Page } from "../../../rigs/manual-page.ts";
-import { Member, type Program, quoin } from "../../../rigs/members/member.ts";
+} from "../../../rigs/tls/certificates.ts";
 import { PermissionType } from "../../../src/client/index.ts";
 import type { Backend } from "./service.ts";
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { buildTools, isInPath } from "../../../rigs/commands.ts";
-import { obstacle } from "../../../rigs/loop-disk.ts";
+import { obstacle } from "../../../rigs/machine/loop-disk.ts";
 import { etcd } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { assertNoFailover, startDatabase } from "./database.ts";

@@ -5,7 +5,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { writePair, writeText } from "../../../rigs/certificates.ts";
+import { writePair, writeText } from "../../../rigs/tls/certificates.ts";
 import { type Certificate, dnsName, newAuthority } from "../../compat/tls/drawn/certificate.ts";
 import { Rig } from "../../tls/rig.ts";
 import { leafBy, onlyForGo, type Pair, pairOf, pairs, pemOf, root } from "./chains.ts";

@@ -1,6 +1,6 @@
 // The certificates that strangers and good clients present.
 
-import { bitString, integer, item, objectId, sequence, time } from "../../../rigs/der.ts";
+import { bitString, integer, item, objectId, sequence, time } from "../../../rigs/tls/der.ts";
 import {
   attribute,
   type Certificate,

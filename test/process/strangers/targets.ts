@@ -6,17 +6,17 @@ import { once } from "node:events";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { MemoryGroup } from "../../../rigs/machine/cgroups.ts";
+import { bareEnvironment, Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { quoinEntry } from "../../../rigs/programs.ts";
 import {
   ecdsaWithSha256,
   revocationEntries,
   writePair,
   writeText,
-} from "../../../rigs/certificates.ts";
-import { MemoryGroup } from "../../../rigs/cgroups.ts";
-import { bitString, sequence } from "../../../rigs/der.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { bareEnvironment, Member, quoin } from "../../../rigs/members/member.ts";
-import { quoinEntry } from "../../../rigs/programs.ts";
+} from "../../../rigs/tls/certificates.ts";
+import { bitString, sequence } from "../../../rigs/tls/der.ts";
 import { until } from "../../../rigs/until.ts";
 import { Client } from "../../../src/client/index.ts";
 import { pairs, pemOf, revoked, root } from "./chains.ts";

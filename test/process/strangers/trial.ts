@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { procFile } from "../../../rigs/proc.ts";
+import { procFile } from "../../../rigs/machine/proc.ts";
 import { type Setting, startTarget } from "./targets.ts";
 import { dial, type Visit } from "./visits.ts";
 

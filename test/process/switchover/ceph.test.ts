@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { lacksApt } from "../../../rigs/s3-programs.ts";
-import { S3Server } from "../../../rigs/s3-server.ts";
-import { startCluster } from "../archiver-rig.ts";
+import { lacksApt } from "../../../rigs/storage/s3-programs.ts";
+import { S3Server } from "../../../rigs/storage/s3-server.ts";
+import { startCluster } from "../archive/archiver-rig.ts";
 import { here, keysOf, lose, Pair, reportOf, there } from "./pair-rig.ts";
 
 describe("ceph", { skip: lacksApt() }, () => {

@@ -11,9 +11,9 @@ import { seededRandom } from "../../../rigs/random.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
-import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
-import { type EndedJob, type RunningJob, runJob, startJob } from "../backup-rig.ts";
-import { newSeed, Standby, stateOf, withV2, work } from "../recover-rig.ts";
+import { type ArchivedCluster, Archiver, startCluster } from "../archive/archiver-rig.ts";
+import { newSeed, Standby, stateOf, withV2, work } from "../archive/recover-rig.ts";
+import { type EndedJob, type RunningJob, runJob, startJob } from "../backup/backup-rig.ts";
 
 const billion = 1_000_000_000;
 

@@ -18,7 +18,7 @@ import { archiveRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, quoinpb } from "../../../src/client/archive/index.ts";
 import { Client, isEtcdError } from "../../../src/client/index.ts";
-import { tempDir } from "../backup-rig.ts";
+import { tempDir } from "../backup/backup-rig.ts";
 
 const { CLOSED, REOPENED } = quoinpb.HandoverPhase;
 const threads = ["--quoin-client-threads=1", "--quoin-main-thread-connections=0"];

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { Page, Shell } from "../../../rigs/manual-page.ts";
 import { createMembers, quoin } from "../../../rigs/members/member.ts";
 import { launchers } from "../../../rigs/programs.ts";
-import { Archiver, startCluster } from "../archiver-rig.ts";
+import { Archiver, startCluster } from "../archive/archiver-rig.ts";
 
 test("the page's commands hand a cluster over, and reopen it", async () => {
   const page = new Page("docs/switchover.md");

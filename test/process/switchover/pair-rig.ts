@@ -8,9 +8,9 @@ import { until } from "../../../rigs/until.ts";
 import { type JobReport, pairVariables } from "../../../src/backup/index.ts";
 import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { type Client, isEtcdError, toText } from "../../../src/client/index.ts";
-import { type ArchivedCluster, Archiver } from "../archiver-rig.ts";
-import { type RunningJob, startJobOf } from "../backup-rig.ts";
-import { folderStorage, type JobStorage, newSeed, Standby } from "../recover-rig.ts";
+import { type ArchivedCluster, Archiver } from "../archive/archiver-rig.ts";
+import { folderStorage, type JobStorage, newSeed, Standby } from "../archive/recover-rig.ts";
+import { type RunningJob, startJobOf } from "../backup/backup-rig.ts";
 
 export const here = "ns/c";
 export const there = "dr/c";

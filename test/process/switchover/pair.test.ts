@@ -11,8 +11,8 @@ import { encodeJson } from "../../../src/backup/archive/history-record.ts";
 import { claimHandover, readArchive } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
 import { neededRelease } from "../../../src/backup/index.ts";
-import { startCluster } from "../archiver-rig.ts";
-import type { RunningJob } from "../backup-rig.ts";
+import { startCluster } from "../archive/archiver-rig.ts";
+import type { RunningJob } from "../backup/backup-rig.ts";
 import { assertClosed, here, keysOf, killAt, lose, Pair, reportOf, there } from "./pair-rig.ts";
 
 /** A standby then gives the first side's log five minutes to grow, as it does after a long idle time. */

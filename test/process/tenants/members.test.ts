@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { isEtcdError } from "../../../src/client/index.ts";
 import { rpcpb } from "../../../src/proto/index.ts";
-import { startCluster } from "../archiver-rig.ts";
-import { newSeed } from "../recover-rig.ts";
+import { startCluster } from "../archive/archiver-rig.ts";
+import { newSeed } from "../archive/recover-rig.ts";
 import { runQuoin } from "../top/rig.ts";
 import { assertFull, fill, quota, restart } from "./rig.ts";
 

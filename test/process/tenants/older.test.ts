@@ -5,7 +5,6 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   etcd,
   lacksHistory,
@@ -15,11 +14,12 @@ import {
   releasedEntry,
   toolFolder,
 } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { releaseBeforeQuotas } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
-import { type ArchivedCluster, Archiver, startCluster } from "../archiver-rig.ts";
-import { startJobOf, tempDir } from "../backup-rig.ts";
-import { newSeed, Standby, stateOf, withV2 } from "../recover-rig.ts";
+import { type ArchivedCluster, Archiver, startCluster } from "../archive/archiver-rig.ts";
+import { newSeed, Standby, stateOf, withV2 } from "../archive/recover-rig.ts";
+import { startJobOf, tempDir } from "../backup/backup-rig.ts";
 import { runQuoin } from "../top/rig.ts";
 import { assertFull, fill, quota, restart } from "./rig.ts";
 

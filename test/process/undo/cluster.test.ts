@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { after, describe, test } from "node:test";
 import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
-import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../../rigs/network/tcp-proxy.ts";
 import { Client, EventType, op, toText } from "../../../src/client/index.ts";
 import { numbered, recordsOf, Site } from "./rig.ts";
 

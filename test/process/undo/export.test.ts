@@ -5,7 +5,6 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import {
   createMembers,
   etcd,
@@ -13,6 +12,7 @@ import {
   type Program,
   quoin,
 } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { until } from "../../../rigs/until.ts";
 import { type Client, type LeaseId, op, toText } from "../../../src/client/index.ts";
 import { Daemon } from "../command-line/rig.ts";

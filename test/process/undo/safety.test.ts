@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { lacksKubectl, pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
 import { etcd, type Program, quoin } from "../../../rigs/members/member.ts";
-import { TcpProxy } from "../../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../../rigs/network/tcp-proxy.ts";
 import { until } from "../../../rigs/until.ts";
 import { RpcError } from "../../../src/client/index.ts";
 import { LiveCluster } from "../../../src/commands/look-back/past/cluster.ts";

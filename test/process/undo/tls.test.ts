@@ -5,11 +5,11 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/certificates.ts";
 import { execute } from "../../../rigs/commands.ts";
-import { freePorts } from "../../../rigs/free-ports.ts";
 import { Member, quoin } from "../../../rigs/members/member.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { launchers } from "../../../rigs/programs.ts";
+import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/tls/certificates.ts";
 
 test("an undo and its printed command work with client certificates and a lost member", async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-test-"));

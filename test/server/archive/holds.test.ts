@@ -7,7 +7,7 @@ import { createDisk } from "../../../src/io/index.ts";
 import { Holds, heldHistories } from "../../../src/server/archive/holds.ts";
 import { KeptLog } from "../../../src/server/snapshots/kept-log.ts";
 import { readPast } from "../../../src/storage/snapshot/index.ts";
-import { ManualClock } from "../../operator/manual-clock.ts";
+import { ManualClock } from "../../operator/runtime/manual-clock.ts";
 import { silent, tempDir } from "../rig.ts";
 
 const hourMs = 3_600_000;

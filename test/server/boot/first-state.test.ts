@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { makeBolt } from "../../../rigs/made-snapshot.ts";
+import { makeBolt } from "../../../rigs/storage/made-snapshot.ts";
 import { encodeKeyValue } from "../../../src/core/mvcc/index.ts";
 import type { LeaseId } from "../../../src/core/types.ts";
 import type { Row } from "../../../src/ports/index.ts";

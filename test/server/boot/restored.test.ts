@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import type { Logger } from "../../../src/ports/index.ts";
 import { boot, type MemberOptions } from "../../../src/server/index.ts";
 import { restoreSnapshot } from "../../../src/storage/snapshot/index.ts";

@@ -1,6 +1,6 @@
 // Runs one real `quoin backup` command as an actor. It stands in for src/backup/main.ts.
 
-import { parseOptions } from "../../../rigs/backup-options.ts";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import { runArchiver } from "../../../src/backup/archiver/archiver.ts";
 import { archiveWithDefaultLineage } from "../../../src/backup/archiver/default-lineage.ts";
 import type { Clocks } from "../../../src/backup/archiver/times.ts";

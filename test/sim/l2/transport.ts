@@ -2,7 +2,7 @@
  * Replaces src/peer in the simulation. Carries encoded Raft messages, snapshots, and requests to
  * the peer port.
  */
-import { likeEtcds } from "../../../rigs/made-snapshot.ts";
+import { likeEtcds } from "../../../rigs/storage/made-snapshot.ts";
 import { type Message, MessageType } from "../../../src/core/raft/types.ts";
 import { type ClusterId, hexId, type MemberId, noMember } from "../../../src/core/types.ts";
 import { raftpb } from "../../../src/proto/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { likeEtcds, makeBolt } from "../../../rigs/made-snapshot.ts";
+import { likeEtcds, makeBolt } from "../../../rigs/storage/made-snapshot.ts";
 import { History } from "../../../src/core/mvcc/index.ts";
 import type { Row } from "../../../src/ports/index.ts";
 import { authpb, leasepb, mvccpb } from "../../../src/proto/index.ts";

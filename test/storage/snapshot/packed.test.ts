@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { after, test } from "node:test";
 import { deflateRawSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { snapshotFileWork } from "../../../src/assembly/offline/snapshot-work.ts";
 import { decompressed } from "../../../src/backup/stream.ts";
 

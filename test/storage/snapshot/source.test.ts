@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { createDisk, noFaults } from "../../../src/io/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";
 import { restoreSnapshot } from "../../../src/storage/snapshot/index.ts";

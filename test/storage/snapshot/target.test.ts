@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { makeSnapshot } from "../../../rigs/made-snapshot.ts";
+import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { createDisk, noFaults } from "../../../src/io/index.ts";
 import type { Disk } from "../../../src/ports/index.ts";
 import { openRocksEngine } from "../../../src/storage/backend/index.ts";

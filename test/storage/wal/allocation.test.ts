@@ -1,4 +1,4 @@
-// When the WAL allocates its segments ahead. test/process/full-disk.test.ts shows the effect.
+// When the WAL allocates its segments ahead. test/process/disk/full-disk.test.ts shows the effect.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

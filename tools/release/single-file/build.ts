@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Architecture } from "../../../rigs/architectures.ts";
+import type { Architecture } from "../../../rigs/machine/architectures.ts";
 import { run } from "../commands.ts";
 import type { Image } from "../image.ts";
 import { bundle } from "./bundle.ts";

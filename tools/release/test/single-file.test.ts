@@ -1,4 +1,4 @@
-// Runs the script of the single-file quoin in plain Node. e2e/release.e2e.ts runs the real file.
+// Runs the script of the single-file quoin in plain Node. e2e/release/release.e2e.ts runs the real file.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

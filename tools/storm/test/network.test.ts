@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { freePorts } from "../../../rigs/free-ports.ts";
-import { Network } from "../../../rigs/network.ts";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { Network } from "../../../rigs/network/network.ts";
 import { until } from "../../../rigs/until.ts";
 
 interface Rig {

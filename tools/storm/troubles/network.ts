@@ -1,7 +1,7 @@
 // The troubles of the network.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { type Condition, clients, type Rule } from "../../../rigs/network.ts";
+import { type Condition, clients, type Rule } from "../../../rigs/network/network.ts";
 import type { Host } from "../host.ts";
 import { hasPeers, names, type Scene, type Trouble, victim } from "./scene.ts";
 

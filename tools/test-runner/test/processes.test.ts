@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
-import { commandLinesWith } from "../../../rigs/proc.ts";
+import { commandLinesWith } from "../../../rigs/machine/proc.ts";
 import { until } from "../../../rigs/until.ts";
 
 const folder = mkdtempDisposableSync(join(tmpdir(), "quoin-runner-"));

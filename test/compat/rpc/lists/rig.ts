@@ -5,14 +5,14 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { promisify } from "node:util";
+import { procFile } from "../../../../rigs/machine/proc.ts";
 import {
   createMembers,
   type Member,
   type Program,
   toolFolder,
 } from "../../../../rigs/members/member.ts";
-import { procFile } from "../../../../rigs/proc.ts";
-import { TcpProxy } from "../../../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../../../rigs/network/tcp-proxy.ts";
 import { ours, scratch, startProxy, theirs } from "../../proxy/rig.ts";
 
 export interface Load {

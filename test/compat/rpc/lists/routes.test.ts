@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TcpProxy } from "../../../../rigs/tcp-proxy.ts";
+import { TcpProxy } from "../../../../rigs/network/tcp-proxy.ts";
 import { until } from "../../../../rigs/until.ts";
 import { Client } from "../../../../src/client/index.ts";
 import { needsEtcd, ours } from "../../proxy/rig.ts";

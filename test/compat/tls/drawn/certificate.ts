@@ -1,7 +1,7 @@
 // A certificate whose fields can be changed before it is signed (RFC 5280 section 4.1).
 
 import { createHash } from "node:crypto";
-import { bitString, integer, item, objectId, sequence, time } from "../../../../rigs/der.ts";
+import { bitString, integer, item, objectId, sequence, time } from "../../../../rigs/tls/der.ts";
 import { type KeyName, keysOf, type SignatureScheme, signerOf } from "./keys.ts";
 
 export const extensionIds = {

@@ -1,7 +1,7 @@
 // Keys of many types, and their signatures.
 
 import { constants, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
-import { integer, item, objectId, sequence } from "../../../../rigs/der.ts";
+import { integer, item, objectId, sequence } from "../../../../rigs/tls/der.ts";
 
 const curve = (namedCurve: string) => () => generateKeyPairSync("ec", { namedCurve });
 const rsa = (modulusLength: number) => () => generateKeyPairSync("rsa", { modulusLength });

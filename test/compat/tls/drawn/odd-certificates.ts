@@ -1,6 +1,6 @@
 // Oddities of a single certificate. Each is tried in the leaf, in an intermediate and in the root.
 
-import { bitString, integer, item, objectId, sequence } from "../../../../rigs/der.ts";
+import { bitString, integer, item, objectId, sequence } from "../../../../rigs/tls/der.ts";
 import {
   attribute,
   type Certificate,

@@ -1,6 +1,6 @@
 // Oddities of which certificates are presented and trusted.
 
-import { integer } from "../../../../rigs/der.ts";
+import { integer } from "../../../../rigs/tls/der.ts";
 import { type Certificate, inDays, newAuthority } from "./certificate.ts";
 import type { Oddity, Setup } from "./setup.ts";
 

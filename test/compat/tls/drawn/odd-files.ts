@@ -1,7 +1,7 @@
 // Oddities of PEM files. Each is tried in the CA file, the certificate file and the key file.
 
 import { createPrivateKey } from "node:crypto";
-import { item, objectId, sequence } from "../../../../rigs/der.ts";
+import { item, objectId, sequence } from "../../../../rigs/tls/der.ts";
 import { usageIds } from "./certificate.ts";
 import { type Block, type FileForm, type FileName, type Oddity, pem } from "./setup.ts";
 

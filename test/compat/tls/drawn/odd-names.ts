@@ -1,7 +1,7 @@
 // Oddities of host names, allowed names and revocation lists.
 
-import { asPem, ecdsaWithSha256, revocationEntries } from "../../../../rigs/certificates.ts";
-import { bitString, integer, sequence } from "../../../../rigs/der.ts";
+import { asPem, ecdsaWithSha256, revocationEntries } from "../../../../rigs/tls/certificates.ts";
+import { bitString, integer, sequence } from "../../../../rigs/tls/der.ts";
 import { distinguishedName, dnsName, ipAddress, serialOf } from "./certificate.ts";
 import { type Oddity, ordinaryHost, type Setup } from "./setup.ts";
 

@@ -1,6 +1,6 @@
 // What the two ends of a handshake are given. It starts ordinary, and oddities change it.
 
-import { writeText } from "../../../../rigs/certificates.ts";
+import { writeText } from "../../../../rigs/tls/certificates.ts";
 import { type Certificate, encodeCertificate, newAuthority, newLeaf } from "./certificate.ts";
 import type { DifferenceName } from "./differences.ts";
 import { keysOf } from "./keys.ts";

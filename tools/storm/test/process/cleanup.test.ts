@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../../../rigs/checkout.ts";
-import { obstacle } from "../../../../rigs/loop-disk.ts";
+import { obstacle } from "../../../../rigs/machine/loop-disk.ts";
+import { commandLinesWith } from "../../../../rigs/machine/proc.ts";
 import { etcd } from "../../../../rigs/members/member.ts";
-import { commandLinesWith } from "../../../../rigs/proc.ts";
 import { Hopeless, until } from "../../../../rigs/until.ts";
 
 const cli = join(root, "tools/storm/cli.ts");

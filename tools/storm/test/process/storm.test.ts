@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { root } from "../../../../rigs/checkout.ts";
-import { obstacle } from "../../../../rigs/loop-disk.ts";
+import { obstacle } from "../../../../rigs/machine/loop-disk.ts";
 import { etcd } from "../../../../rigs/members/member.ts";
 
 const cli = join(root, "tools/storm/cli.ts");
