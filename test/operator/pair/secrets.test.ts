@@ -2,13 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  annotationTemplate,
-  buildHandoverJob,
-  handoverSecrets,
-  seedJobDigest,
-  standbySecrets,
-} from "../../../src/operator/cluster/objects/index.ts";
+import { handoverSecrets, standbySecrets } from "../../../src/operator/cluster/objects/index.ts";
 import type { ObserveContext } from "../../../src/operator/cluster/observe/index.ts";
 import { observeJobSecrets } from "../../../src/operator/cluster/observe/workloads/secret-versions.ts";
 import { plan } from "../../../src/operator/cluster/plan/index.ts";
@@ -108,41 +102,28 @@ test("the Job of a closed cluster is replaced only once it fails", async () => {
   await pair.assertServedBy(b);
 });
 
-test("the Jobs of an older operator stay until they fail, or the password changes", async () => {
+test("Jobs that record no versions of their Secrets stay until they fail", async () => {
   const pair = await formed();
   pair.apply(a, manifest(b));
   await pair.settle();
-  const source = pair.site(a);
-  const standby = pair.site(b);
-  for (const site of [source, standby])
-    site.cluster = { ...site.cluster, spec: { ...site.cluster.spec, auth } };
-  const { transition: { restore: latched = assert.fail() } = {} } = standby.cluster.status ?? {};
-  Object.assign(seedJob(standby), {
-    secretVersions: undefined,
-    digest: seedJobDigest(
-      standby.cluster,
-      { kind: "restore", restore: latched },
-      defaultImage,
-      "7",
-    ),
-  });
-  const { handover = assert.fail() } = source.cluster.status ?? {};
-  const old = buildHandoverJob(
-    source.cluster,
-    { handover, schedule: source.schedule, loginVersion: "7" },
-    defaultImage,
-  );
-  Object.assign(source.job ?? assert.fail(), {
-    secretVersions: undefined,
-    digest: old.metadata.annotations?.[annotationTemplate],
-  });
-  for (const site of [source, standby]) {
-    assert.equal(deletesJob(site, { "s3-keys": "2", root: "7" }), false);
-    assert.equal(deletesJob(site, { "s3-keys": "2", root: "8" }), true);
+  for (const job of [pair.site(a).job ?? assert.fail(), seedJob(pair.site(b))])
+    Object.assign(job, { secretVersions: undefined });
+  for (const site of [pair.site(a), pair.site(b)]) {
+    assert.equal(deletesJob(site, { "s3-keys": "2" }), false);
     site.isCutOff = true;
     await site.move();
-    assert.equal(deletesJob(site, { "s3-keys": "2", root: "7" }), true);
+    assert.equal(deletesJob(site, { "s3-keys": "2" }), true);
   }
+});
+
+test("a standby's Job with the digest of an older operator is replaced, and keeps its volume", async () => {
+  const pair = await formed();
+  const standby = pair.site(b);
+  const before = standby.seedVolume;
+  const old = Object.assign(seedJob(standby), { secretVersions: undefined, digest: "older" });
+  await pair.settle();
+  assert.notEqual(seedJob(standby).uid, old.uid);
+  assert.deepEqual(standby.seedVolume, before);
 });
 
 test("the Secrets that a pod reads again do not count", () => {

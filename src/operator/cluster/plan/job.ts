@@ -5,7 +5,7 @@
 
 import type { Job } from "../../types/index.ts";
 import { annotationTemplate } from "../objects/index.ts";
-import type { Observed, ObservedJob, ObservedStandaloneJob } from "../observe/types.ts";
+import type { ObservedJob, ObservedStandaloneJob } from "../observe/types.ts";
 import type { Step } from "./types.ts";
 
 /** What differs between the kinds of Jobs. */
@@ -69,19 +69,6 @@ export const jobDigest = ({ metadata }: Job): string =>
 
 export const isBuiltFrom = (job: ObservedJob, wanted: Job): boolean =>
   job.digest === jobDigest(wanted);
-
-/**
- * A Job without `secretVersions` has the version of spec.auth's Secret in its digest. It is compared
- * in that way, so that a new operator does not replace it.
- */
-export function loginVersionInDigest(
-  { cluster, secretVersions }: Observed,
-  job: ObservedJob | undefined,
-): string | undefined {
-  const name = cluster.spec.auth?.secretRef?.name;
-  if (name === undefined || job === undefined || job.secretVersions !== undefined) return undefined;
-  return secretVersions?.[name] || undefined;
-}
 
 /** Kubernetes will start no further pod. A report can come some seconds earlier. */
 export const hasEnded = ({ state }: ObservedJob): boolean => state !== "running";

@@ -59,8 +59,6 @@ interface HandoverJobParams {
   readonly schedule: EtcdBackupSchedule;
   /** The present versions of `handoverSecrets`. */
   readonly secretVersions?: SecretVersions | undefined;
-  /** See `loginVersionInDigest`. */
-  readonly loginVersion?: string | undefined;
 }
 
 /**
@@ -69,7 +67,7 @@ interface HandoverJobParams {
  */
 export function buildHandoverJob(
   cluster: EtcdCluster,
-  { handover, isVoiding, schedule, secretVersions, loginVersion }: HandoverJobParams,
+  { handover, isVoiding, schedule, secretVersions }: HandoverJobParams,
   defaultImage: string,
 ): Job {
   const { namespace, name } = cluster.metadata;
@@ -100,7 +98,7 @@ export function buildHandoverJob(
       labels: { ...clusterLabels(cluster), [labelComponent]: component },
       annotations: {
         [annotationSource]: command.join(" "),
-        [annotationTemplate]: digestOf({ template, loginVersion }),
+        [annotationTemplate]: digestOf({ template }),
         ...secretVersionsAnnotation(handoverSecrets(cluster, schedule), secretVersions),
       },
       ownerReferences: [controllerRef(cluster)],

@@ -99,8 +99,6 @@ interface SeedJobParams {
   readonly access?: WantedAccess;
   /** The present versions of `standbySecrets`. */
   readonly secretVersions?: SecretVersions | undefined;
-  /** See `loginVersionInDigest`. */
-  readonly loginVersion?: string | undefined;
 }
 
 const revisionBumpDefault = 1_000_000_000;
@@ -129,18 +127,13 @@ export function sourceDigest(source: SeedSource): string | undefined {
 const standbyOf = (source: SeedSource): LatchedRestore | undefined =>
   source.kind === "restore" && source.restore.standby ? source.restore : undefined;
 
-/** If this changes, the Job is replaced. `loginVersion` is that of `loginVersionInDigest`. */
-export function seedJobDigest(
-  cluster: EtcdCluster,
-  source: SeedSource,
-  defaultImage: string,
-  loginVersion?: string,
-): string {
+/** If this changes, the Job is replaced. */
+function seedJobDigest(cluster: EtcdCluster, source: SeedSource, defaultImage: string): string {
   const digest = jobDigest(cluster, defaultImage);
   const standby = standbyOf(source);
   if (standby === undefined) return digest;
   const pair = cluster.spec.pair && { ...pairFlags(cluster), env: standbyClaimEnv(cluster) };
-  return digestOf({ digest, standby, loginVersion, ...pair });
+  return digestOf({ digest, standby, ...pair });
 }
 
 /**
@@ -206,7 +199,7 @@ export function buildSeedJob(
       ...inNamespace(cluster),
       labels,
       annotations: {
-        [annotationTemplate]: seedJobDigest(cluster, source, defaultImage, params.loginVersion),
+        [annotationTemplate]: seedJobDigest(cluster, source, defaultImage),
         ...(standby &&
           secretVersionsAnnotation(standbySecrets(cluster, standby), params.secretVersions)),
         ...(digest === undefined ? {} : { [annotationSource]: digest }),

@@ -32,7 +32,7 @@ import {
 import type { ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, hasQuorum, stepPlan, waitPlan } from "../facts/facts.ts";
 import { isBeforeSwitch } from "../facts/phases.ts";
-import { deleteJobStep, hasEnded, type JobRules, loginVersionInDigest, syncJob } from "../job.ts";
+import { deleteJobStep, hasEnded, type JobRules, syncJob } from "../job.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
 import type { LatchSet, Plan } from "../types.ts";
 
@@ -350,8 +350,7 @@ function wantedJob(facts: Facts, handover: ClusterHandover): Job | undefined {
   const { live, secretVersions } = facts.observed;
   const schedule = handoverSchedule(facts);
   if (schedule === undefined || (live === undefined && !isVoiding(facts))) return undefined;
-  const loginVersion = loginVersionInDigest(facts.observed, facts.observed.handover?.job);
-  const params = { handover, isVoiding: isVoiding(facts), schedule, secretVersions, loginVersion };
+  const params = { handover, isVoiding: isVoiding(facts), schedule, secretVersions };
   return buildHandoverJob(facts.cluster, params, facts.context.defaultImage);
 }
 
