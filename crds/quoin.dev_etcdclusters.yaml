@@ -2274,9 +2274,8 @@ spec:
                       removedFrom: {type: string, description: "The cluster token under which it was removed. If a restore brings it back, it is removed again."}
                 podDefaults:
                   description: >-
-                    Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes even if a
-                    node affinity is set. It requests 512Mi of memory, and version 2 adds the quota to that.
-                    Version 3 turns etcdOptions.quotaCompaction on.
+                    Version of the pod defaults. Version 2 sets default resources, and spreads members over nodes even if a
+                    node affinity is set. Version 3 turns etcdOptions.quotaCompaction on.
                   type: integer
                   format: int32
                 resilienceDefaults:

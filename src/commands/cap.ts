@@ -101,7 +101,7 @@ async function callCaps(
   context: LimitsContext,
   cap?: Partial<usagepb.Cap>,
 ): Promise<readonly usagepb.Cap[]> {
-  const tooOld = "the member has no caps: it is etcd, or a Quoin before 0.7";
+  const tooOld = "the member has no caps, so it is probably etcd";
   const client = new ClientsClient(context.client);
   return (await callFitMember(context, tooOld, (options) => client.caps(cap, options))).caps;
 }

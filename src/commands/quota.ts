@@ -20,10 +20,10 @@ import { bytesField, jsonLine, plural, shownKey } from "./print/index.ts";
 
 type RuleName = Pick<quotapb.Rule, "prefix" | "eachChild">;
 
-const tooOld = "the member has no quotas: it is etcd, or a Quoin before 0.8";
+const tooOld = "the member has no quotas, so it is probably etcd";
 
 export const firstQuotaWarning =
-  "The first quota ends the live way back to etcd for good, even if it only reports or you remove it. etcd and Quoin before 0.8 can then no longer be members of the cluster or read its archive.";
+  "The first quota ends the live way back to etcd for good, even if it only reports or you remove it. etcd can then no longer be a member of the cluster.";
 
 const set: LimitsCommand = {
   use: "set PREFIX",
@@ -118,8 +118,7 @@ function notesOn(rule: quotapb.Rule, before: QuotaListing, rows: readonly QuotaR
   const old = before.rules.find((it) => isSame(it, rule)) ?? inheritedBy(rule, before.rules);
   const over = rows.filter((row) => fullness(row) > 1).length;
   const notes = [
-    !before.isOn &&
-      "This is the first quota. From now on, etcd and Quoin before 0.8 cannot be members.",
+    !before.isOn && "This is the first quota. From now on, etcd cannot be a member.",
     old !== undefined &&
       flagsOf(old) !== flagsOf(rule) &&
       `For ${name}, it replaces ${flagsOf(old)}.`,

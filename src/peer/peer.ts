@@ -141,7 +141,6 @@ export class Peer {
       events: {
         messages: (messages) => this.#events.messages(messages),
         removed: () => this.#events.removed(),
-        hasDialled: () => this.hasDialled,
         opened: () => {
           this.#settings.logger.info(
             "established TCP streaming connection with remote peer",

@@ -12,7 +12,6 @@ import { Bodies } from "./bodies.ts";
 import type { StreamKind } from "./frames.ts";
 import {
   checkCompatibility,
-  firstStateHeader,
   headerText,
   parseHexId,
   removedSender,
@@ -88,8 +87,6 @@ export class Receiver {
       response.setHeader("X-Server-Version", this.#settings.identity.serverVersion);
     }
     response.setHeader("X-Etcd-Cluster-ID", this.#settings.clusterHex);
-    const firstState = this.#settings.identity.beginning?.().firstState;
-    if (firstState !== undefined) response.setHeader(firstStateHeader, firstState);
     const problem = checkCompatibility(this.#settings, request.headers);
     if (problem === undefined) return true;
     this.#settings.logger.warn(`rejected a request of a peer: ${problem}`, {

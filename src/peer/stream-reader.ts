@@ -8,13 +8,7 @@ import { errorOf } from "../lib/caught.ts";
 import { explainDial, isCertificateProblem } from "../lib/network/connection-failure.ts";
 import { type Cancel, readAll } from "../ports/index.ts";
 import { StreamDecoder, type StreamKind } from "./frames.ts";
-import {
-  clusterIdMismatch,
-  incompatibleVersion,
-  lacksQuotas,
-  mayLackQuotas,
-  requestHeaders,
-} from "./headers.ts";
+import { clusterIdMismatch, incompatibleVersion, lacksQuotas, requestHeaders } from "./headers.ts";
 import { refusedStatus, sendRefusalNotice } from "./refusal.ts";
 import { startRequest } from "./requests.ts";
 import type { Settings } from "./settings.ts";
@@ -29,8 +23,6 @@ interface ReaderEvents {
   lost(reason: string, closedBy: "peer" | "us"): void;
   /** The peer reports that this member was removed. */
   removed(): void;
-  /** Whether this member has admitted the peer's own stream. */
-  hasDialled(): boolean;
 }
 
 export class MessageStreamReader {
@@ -105,8 +97,6 @@ export class MessageStreamReader {
           reason = text;
           sent.destroy();
         });
-      } else if (mayLackQuotas(this.#settings, response.headers) && !this.#events.hasDialled()) {
-        sent.destroy(new Error("the peer has not shown yet that it has the restored quotas"));
       } else this.#read(sent, response);
     });
     // Comes once, after the response has been read or on any failure.

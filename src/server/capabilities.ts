@@ -36,34 +36,32 @@ interface Asker {
   readonly timeoutMs: number;
 }
 
-/** Describes each other member that does not show the capability, which came with the version `since`. */
+/** Describes each other member that does not show the capability. */
 export function membersWithout(
   capability: Readonly<Record<string, string>>,
-  since: string,
   asker: Asker,
 ): Promise<string[]> {
   const isFit = (answer: Capabilities): boolean =>
     Object.entries(capability).every(([name, value]) => answer[name] === value);
-  return unfitMembers(isFit, `runs etcd or Quoin before ${since}`, asker);
+  return unfitMembers(isFit, asker);
 }
 
 /** Describes each other member that might stop at an entry with a name that is not UTF-8. */
 export function membersThatNeedUtf8(asker: Asker): Promise<string[]> {
   const isFit = (answer: Capabilities): boolean =>
     answer["names"] === byteNameCapability.names || isBelow(`${answer["etcdserver"]}`, 7);
-  return unfitMembers(isFit, "runs etcd 3.7 or Quoin before 0.16", asker);
+  return unfitMembers(isFit, asker);
 }
 
 async function unfitMembers(
   isFit: (answer: Capabilities) => boolean,
-  otherwise: string,
   { id, state, askPeer, timeoutMs }: Asker,
 ): Promise<string[]> {
   const others = state.cluster.members().filter((member) => member.id !== id);
   const problems = others.map(async (member) => {
     const answer = await capabilitiesOf(member, askPeer, timeoutMs);
     if (answer !== undefined && isFit(answer)) return [];
-    const problem = answer === undefined ? "does not answer" : otherwise;
+    const problem = answer === undefined ? "does not answer" : "does not support this";
     return [`member ${member.name || hexId(member.id)} ${problem}`];
   });
   return (await Promise.all(problems)).flat();

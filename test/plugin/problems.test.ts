@@ -15,24 +15,21 @@ const having = (...texts: string[]): object => ({
   }),
 });
 
-test("all problems of a cluster are shown, and Degraded stands in for a missing list", () => {
-  const old = having("Degraded True Alarm");
+test("all problems of a cluster are shown, each once", () => {
+  const degraded = having("Degraded True Alarm");
   const problems = [
     { reason: "Alarm", severity: "Critical", message: "full" },
     { reason: "CertificateExpires", severity: "Warning", message: "soon" },
   ] as const;
   const described = (status: object): string =>
     describeCluster({ cluster: cluster(status), schedules: [], backups: [], restores: [] }, nowMs);
-  assert.equal(problemReasons(cluster({ ...old, problems }), []), "Alarm,CertificateExpires");
+  assert.equal(problemReasons(cluster({ ...degraded, problems }), []), "Alarm,CertificateExpires");
   assert.match(
-    described({ ...old, problems }),
+    described({ ...degraded, problems }),
     /CRITICAL +Alarm: full\n.*alarm.md\n +WARNING +CertificateExpires: soon\n.*expires.md/,
   );
   const conditions = [{ type: "Degraded", status: "True", reason: "Alarm", message: "full" }];
-  for (const status of [{ conditions }, { conditions, problems }])
-    assert.equal(described(status).match(/: full\n/g)?.length, 1);
-  assert.equal(problemReasons(cluster(old), []), "Alarm");
-  assert.match(described(old), /alarm.md/);
+  assert.equal(described({ conditions, problems }).match(/: full\n/g)?.length, 1);
 });
 
 test("the list names a stopped archive once, also with an older operator, and not the archive of a cluster at rest", () => {

@@ -147,7 +147,7 @@ test("a member that is older or does not answer prevents the close", async () =>
   assert.match(`${await close()}`, new RegExp(`member ${name} does not answer`));
   host.start();
   await scene.ready();
-  assert.match(`${await close()}`, new RegExp(`member ${name} .*etcd.* 0.5`));
+  assert.match(`${await close()}`, new RegExp(`member ${name} does not support`));
   assert.equal(leader.state.handover.index, 0);
 });
 

@@ -144,7 +144,6 @@ fields:
   auth.reason: {type: 'Reason<"cluster", "status.auth">'}
   auth.clients: {name: SeenClient}
   clients.gateway: {note: The gateway refuses such a certificate once authentication is on.}
-  clients.gatewayLastSeen: {note: Absent in the status of older operators.}
   auth.appliedToken: {note: It is the restore's new cluster token. The restore waits briefly for this before it completes.}
   auth.users, auth.roles: {note: "The operator records a name here before it creates it, in place of a finalizer."}
   status.tlsPorts: {name: TlsPorts}

@@ -23,7 +23,7 @@ const caps: Method<usagepb.CapsRequest, usagepb.CapsResponse> = {
   decode: usagepb.decodeCapsResponse,
 };
 
-/** Both methods need the role root. etcd and members before 0.7 answer Unimplemented. */
+/** Both methods need the role root. etcd answers Unimplemented. */
 export class ClientsClient {
   readonly #client: Calls;
 

@@ -24,7 +24,7 @@ const list: Method<quoinpb.ListQuotasRequest, QuotaListing> = {
   decode: quoinpb.decodeListQuotasResponse,
 };
 
-/** Both methods need the role root. etcd and members before 0.8 answer Unimplemented. */
+/** Both methods need the role root. etcd answers Unimplemented. */
 export class QuotasClient {
   readonly #client: Calls;
 

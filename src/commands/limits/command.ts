@@ -47,7 +47,7 @@ export const shownName = (name: string): string =>
 /** Why a call has failed. The text may not be printable. Rethrows all but RpcError. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof RpcError)) throw error;
-  if (error.code === "Unimplemented") return "it is etcd, or a Quoin before 0.7";
+  if (error.code === "Unimplemented") return "it lacks this feature, so it is probably etcd";
   if (error.etcd === "PermissionDenied" || error.etcd === "UserEmpty") {
     return `${error.message}: connect as a user with the role root`;
   }

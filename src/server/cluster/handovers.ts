@@ -55,7 +55,7 @@ export class Handovers {
     const { PREPARED, CLOSED } = quoinpb.HandoverPhase;
     // An older member would ignore the entry, and so go on taking writes.
     const needsAll = next.phase === PREPARED || next.phase === CLOSED;
-    const unfit = needsAll ? await membersWithout(handoverCapability, "0.5", this.#deps) : [];
+    const unfit = needsAll ? await membersWithout(handoverCapability, this.#deps) : [];
     if (unfit.length > 0) return reply(new EtcdError("MemberTooOld", unfit.join(", ")));
     if (caller?.ended) return reply(new EtcdError("Canceled"));
     // `StateMachine.handoverAfter` says why the entry names this index.

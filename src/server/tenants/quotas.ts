@@ -62,7 +62,7 @@ export class Quotas {
     this.#whenCurrent(reply, caller, async () => {
       if (!state.hasQuotas) {
         if (!hasLimit(quota)) return reply(undefined);
-        const unfit = await membersWithout(quotaCapability, "0.8", this.#deps);
+        const unfit = await membersWithout(quotaCapability, this.#deps);
         if (unfit.length > 0) return reply(new EtcdError("MemberLacksQuotas", unfit.join(", ")));
         if (caller?.ended) return reply(new EtcdError("Canceled"));
       }

@@ -106,7 +106,8 @@ async function createCluster(): Promise<void> {
   const conditions = past?.conditions?.map((it) =>
     it.type === "Degraded" ? { ...it, ...problem } : it,
   );
-  const status = { ...past, conditions, incident };
+  const problems = [{ reason: problem.reason, severity: "Critical", message: problem.message }];
+  const status = { ...past, conditions, problems, incident };
   await api.replaceStatus(resources.etcdClusters, { ...created, status } as typeof created);
 }
 
@@ -162,7 +163,7 @@ test("kubectl quoin status shows members, conditions and how to end an incident"
   assert.match(text, /old-full-b2c4d +8e9e05c52164694d +leader +yes +2 +1000 +64.0 KiB/);
   assert.match(
     text,
-    /Degraded +True QuorumLost, .*: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md/,
+    /Degraded +True QuorumLost.*CRITICAL +QuorumLost: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md/s,
   );
   assert.match(text, /INCIDENT 7f3a, for \w+: 2 of 3 volumes are gone/);
   assert.match(text, /old-full-f6g7h +Destroyed +- +- +its volume is gone/);

@@ -82,26 +82,6 @@ test("the use of the gateway outlives the member that saw it, for a day", () => 
   assert.deepEqual(world.run(), ["enabling authentication"]);
 });
 
-test("the use of the gateway ends under a CRD that drops its time", () => {
-  const world = new AuthWorld();
-  world.user("web");
-  world.names = { ...world.names, clients: [{ name: "web", idleSeconds: 0, gateway: true }] };
-  world.run();
-  world.edit({ enabled: true });
-  world.connects("web");
-  const steps: string[] = [];
-  for (let hours = 0; hours < 26; hours++) {
-    const clients = world.status.clients?.map(({ gatewayLastSeen: _, ...kept }) => kept) ?? [];
-    world.cluster = {
-      ...world.cluster,
-      status: { ...world.cluster.status, auth: { ...world.status, clients } },
-    };
-    world.nowMs += hourMs;
-    steps.push(...world.run());
-  }
-  assert.equal(steps.at(-1), "enabling authentication");
-});
-
 test("a key that someone adds to a user's Secret causes no write, and survives a renewal", () => {
   const world = enabled();
   const secret = world.secrets.get("app-credentials");

@@ -7,11 +7,10 @@ import type { EtcdClusterSpec } from "../../../src/operator/types/index.ts";
 import { defaultImage, reconcile } from "../story.ts";
 import { World } from "../world.ts";
 
-function podOf(age: "new" | "old" | "version 1" | "version 3", spec: Partial<EtcdClusterSpec>) {
+function podOf(age: "new" | "old" | "version 3", spec: Partial<EtcdClusterSpec>) {
   const world = new World("a", { replicas: 3, storage: { size: "10Gi" }, ...spec });
   const formed = { clusterToken: "t", seed: "a-x", clusterID: "c" };
   if (age === "old") world.setStatus(formed);
-  if (age === "version 1") world.setStatus({ ...formed, podDefaults: 1 });
   if (age === "version 3") world.setStatus({ ...formed, podDefaults: 3 });
   reconcile(world);
   const order = { member: "a-x", token: "t", initialCluster: "", claim: "c" };
@@ -28,13 +27,6 @@ test("only new clusters get default resources, and spread beside a node affinity
   assert.deepEqual(podOf("new", spec), {
     resources: { requests: { cpu: "100m", memory: "256Mi" }, limits: { memory: "5120Mi" } },
     spreads: true,
-  });
-});
-
-test("a cluster with version 1 of the defaults keeps its fixed request", () => {
-  assert.deepEqual(podOf("version 1", {}).resources, {
-    requests: { cpu: "100m", memory: "512Mi" },
-    limits: { memory: "5120Mi" },
   });
 });
 

@@ -104,23 +104,6 @@ test("an election leaves the list and Ready as they were", () => {
   assert.deepEqual([listed(world), isReady(world)], [["Warning CertificateExpires"], true]);
 });
 
-test("without a stored list, Degraded has only the present cause during an election", (t) => {
-  const world = warned();
-  world.reported = noSpace;
-  run(world);
-  const observe = world.observe.bind(world);
-  const podFault = { reason: "PodRefused", message: "" };
-  t.mock.method(world, "observe", () => ({ ...observe(), podFault }));
-  stop(world, 2);
-  for (const pod of ["pod-1", "pod-1", "pod-2"]) {
-    const { problems: _, ...status } = world.cluster.status ?? {};
-    world.cluster = { ...world.cluster, status };
-    podFault.message = pod;
-    const { problem } = reconcile(world).plan;
-    assert.deepEqual(problem?.message.match(/pod-\d|NOSPACE/g), ["NOSPACE", pod]);
-  }
-});
-
 test("each problem has a series, which goes with the problem", async () => {
   const world = warned();
   const registry = new Registry();

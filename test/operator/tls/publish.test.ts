@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { annotationCopiedFrom } from "../../../src/operator/cluster/objects/index.ts";
 import { textOf } from "../../../src/operator/cluster/observe/index.ts";
 import type { Condition, Secret, TlsSpec } from "../../../src/operator/types/index.ts";
 import { run } from "../story.ts";
@@ -25,20 +24,6 @@ const secret = (name: string): Secret => {
 const fields = (name: string): string[] => Object.keys(secret(name).data ?? {}).sort();
 const degraded = (): Condition | undefined =>
   world.cluster.status?.conditions?.find((c) => c.type === "Degraded");
-
-/** Creates an older operator's copy of its own certificate. */
-function formerCopy(): void {
-  const { metadata, ...rest } = secret("a-client");
-  const { [annotationCopiedFrom]: _, ...annotations } = metadata.annotations ?? {};
-  const data = { ...secret("admin").data, endpoints: rest.data?.["endpoints"] ?? "" };
-  world.secrets.delete("a-client");
-  world.putSecret({
-    ...rest,
-    type: "kubernetes.io/tls",
-    data,
-    metadata: { ...metadata, annotations },
-  });
-}
 
 beforeEach(() => {
   const tls: TlsSpec = { client: given, peer };
@@ -69,32 +54,15 @@ test("applications get the certificate that is named for them, and lose it when 
   assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints"]);
 });
 
-test("a copy that an older operator made of its own identity stays, is renewed, and is reported", () => {
-  formerCopy();
-  run(world);
-  assert.equal(textOf(secret("a-client"), "tls.crt"), textOf(secret("admin"), "tls.crt"));
-  assert.equal(degraded()?.reason, "SharedIdentity");
-  give("admin");
-  run(world);
-  assert.equal(textOf(secret("a-client"), "tls.crt"), textOf(secret("admin"), "tls.crt"));
-  assert.equal(degraded()?.reason, "SharedIdentity");
-  // Follow the advice in the message.
-  world.secrets.delete("a-client");
-  run(world);
-  assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints"]);
-  assert.equal(degraded()?.status, "False");
-});
-
-test("naming a certificate for applications ends an older operator's copy", () => {
-  formerCopy();
+test("a Secret of the type kubernetes.io/tls keeps both fields when it loses its certificate", () => {
   give("apps");
   world.edit({ tls: withApps });
+  world.secrets.delete("a-client");
   run(world);
-  assert.equal(textOf(secret("a-client"), "tls.crt"), textOf(secret("apps"), "tls.crt"));
-  assert.equal(degraded()?.status, "False");
+  assert.equal(secret("a-client").type, "kubernetes.io/tls");
   world.edit({ tls: { client: given, peer } });
   run(world);
-  // A Secret of type kubernetes.io/tls must keep both fields.
+  assert.deepEqual(fields("a-client"), ["ca.crt", "endpoints", "tls.crt", "tls.key"]);
   assert.equal(textOf(secret("a-client"), "tls.crt"), "");
   assert.equal(textOf(secret("a-client"), "tls.key"), "");
   assert.equal(degraded()?.status, "False");

@@ -36,16 +36,6 @@ test("a wait with a problem stays cheap", async (t) => {
   assert.ok(requests <= 15, `${requests} requests a minute`);
 });
 
-test("an election leaves Degraded and Ready as they were", async (t) => {
-  await using site = await warned(t);
-  site.drain();
-  await site.runUntil("the silence", () => site.reason("a", "Progressing") === "WaitingForQuorum");
-  assert.deepEqual(
-    [site.reason("a", "Degraded"), site.reason("a", "Ready")],
-    ["InvalidSpec", "Serving"],
-  );
-});
-
 test("a deletion that waits for its final backup does not write in a loop", async (t) => {
   await using site = await warned(t, { finalBackup: { scheduleRef: { name: "none" } } });
   const metadata = { name: "a", deletionTimestamp: timeText(site.clock.wallMs()) };

@@ -8,12 +8,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { commandLineOf } from "../../../rigs/machine/proc.ts";
 import { createMembers, etcd, type Member, quoin, released } from "../../../rigs/members/member.ts";
-import { restoreMember, saveSnapshot } from "../../../rigs/members/snapshots.ts";
+import { restoreMember } from "../../../rigs/members/snapshots.ts";
 import { launchers } from "../../../rigs/programs.ts";
-import { releaseBeforeFirstState } from "../../../rigs/releases.ts";
 import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { until } from "../../../rigs/until.ts";
-import { assertFull, fill } from "../tenants/rig.ts";
 
 const realEtcd = etcd();
 const skip = realEtcd === undefined ? "real etcd needs Go to build" : false;
@@ -145,38 +143,6 @@ test("a member of an earlier restore of the same file is kept out", async (t) =>
   fs.rmSync(c.logFile);
   c.start();
   await assertKeptOut(c, [a, b]);
-});
-
-test("an older peer is admitted only if it has the restored quotas", { skip }, async (t) => {
-  const { folder, members } = await cluster(t);
-  const [a, b, c] = members;
-  const file = join(folder, "s.db");
-  const program = released(folder, releaseBeforeFirstState);
-  a.start({ flags: [`--initial-cluster=m1=${a.peerUrl}`, `--data-dir=${folder}/source`] });
-  await a.ready();
-  await fill(a);
-  await saveSnapshot(a, file);
-  await a.stop();
-  for (const m of members) await restoreMember(m, members, file, "etcd");
-  // The older release drops the quotas of a folder that etcd's tool has restored.
-  for (const m of [b, c]) m.start({ program });
-  await ready([b, c]);
-  fs.rmSync(a.logFile);
-  a.start();
-  await assertKeptOut(a, [b, c]);
-  assert.match(a.log(), /began .*other quotas/);
-
-  await stop([b, c]);
-  fs.rmSync(b.dataDir, { recursive: true });
-  await restoreMember(b, members, file);
-  b.start({ program });
-  await ready([a, b]);
-  await assertFull(b);
-  // The upgraded member has moved on, and so never learns its first state.
-  await b.stop();
-  b.start();
-  await ready([a, b]);
-  for (const m of [a, b]) await assertFull(m);
 });
 
 test("a restored member that dies while it installs its first snapshot starts again", async (t) => {

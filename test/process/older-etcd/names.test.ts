@@ -106,7 +106,7 @@ test("such a name stays out of the log while etcd 3.7 is a member", { skip }, as
   await cluster.revision(ours);
 
   const remove = () => cluster.at(ours, (c) => c.auth.userDelete("m\\xfcller"));
-  await assert.rejects(remove(), /not UTF-8.*\[member m1 runs etcd 3\.7/);
+  await assert.rejects(remove(), /not UTF-8.*\[member m1 does not support/);
   for (const m of cluster.members) {
     const body = bytesOfText(`{"name":"${role}"}`);
     const answer = await fetch(`${m.endpoint}/v3/auth/role/add`, { method: "POST", body });

@@ -63,7 +63,7 @@ test("etcd's client keeps its watches and locks through a close, and members agr
   await third.ready();
   await assert.rejects(
     set(first, CLOSED),
-    (error) => isEtcdError(error, "MemberTooOld") && error.message.includes("m3 runs"),
+    (error) => isEtcdError(error, "MemberTooOld") && error.message.includes("m3 does not support"),
   );
   await third.stop();
   third.start();

@@ -51,9 +51,9 @@ test("the first quota waits for the upgrade, counts old keys, and closes the way
   await using cluster = await startCluster(2, [], old);
   const [m1, m2] = cluster.members as [Member, Member];
   await cluster.client.kv.put("/t/a/old", "x".repeat(92));
-  assert.match(await quota(m1, "list", 1), /no quotas.* etcd.* 0.8/);
+  assert.match(await quota(m1, "list", 1), /no quotas.* etcd/);
   await restart(m1, { program: quoin });
-  assert.match(await quota(m1, "set /t/a/ --bytes=100", 1), /member m2 .*etcd.* 0.8/);
+  assert.match(await quota(m1, "set /t/a/ --bytes=100", 1), /member m2 does not support/);
   await m2.stop();
   const engine = join(m2.dataDir, "member", "snap");
   const saved = join(cluster.folder, "saved");
@@ -119,7 +119,7 @@ test("etcd restores a snapshot without its quotas, and a Quoin that joins it has
   await joined.ready();
   using through = joined.client();
   await through.kv.put("/t/a/more", "x".repeat(1000));
-  assert.match(await quota(joined, "set /t/a/ --keys=1", 1), /member m1 runs etcd/);
+  assert.match(await quota(joined, "set /t/a/ --keys=1", 1), /member m1 does not support/);
 });
 
 test("older archivers, restores and standbys refuse, and new ones decide as the members did", {

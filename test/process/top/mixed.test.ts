@@ -25,7 +25,7 @@ test("etcd is named and passed over, and the help's examples work", {
   const result = await runQuoin(`top ${wholeSpan} -o json`, env);
   const { rows, answered, missing } = topOf(result);
   assert.deepEqual([rows[0].host, answered, missing], ["127.0.0.1", "m1", "m2"]);
-  assert.match(result.output, /^Missing m2: .*etcd.* 0\.7$/m);
+  assert.match(result.output, /^Missing m2: .*etcd$/m);
   assert.match((await runQuoin("cap list", env, 1)).output, /no caps.* etcd/);
 
   const both = { ETCDCTL_ENDPOINTS: `${other.endpoint},${own.endpoint}` };

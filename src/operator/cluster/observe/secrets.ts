@@ -19,7 +19,6 @@ import {
 } from "../../types/index.ts";
 import {
   allCertificateSources,
-  annotationCopiedFrom,
   annotationLeaf,
   annotationTrustedSince,
   authoritySecretName,
@@ -69,8 +68,6 @@ export interface ObservedSecret {
    * The `leafDigest` of the names and the duration that the operator issued the certificate with.
    */
   readonly issuedForDigest?: string;
-  /** The source Secret, if this is a copied `<cluster>-client`. */
-  readonly copiedFrom?: string;
   /** Its labels and annotations, to compare with spec.clientSecretTemplate. */
   readonly marks?: Marks;
   /**
@@ -173,7 +170,6 @@ function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
   const signer = certificate && issuerOf(cert, authorities);
   const controller = controllerOf(secret);
   const issuedForDigest = annotations[annotationLeaf];
-  const copiedFrom = annotations[annotationCopiedFrom];
   const sinceMs = Date.parse(annotations[annotationTrustedSince] ?? "");
   const trusted = splitBundle(textOf(secret, "ca.crt"));
   return {
@@ -192,7 +188,6 @@ function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
     endpoints: textOf(secret, "endpoints"),
     ...(signer ? { issuer: signer } : {}),
     ...(issuedForDigest ? { issuedForDigest } : {}),
-    ...(copiedFrom ? { copiedFrom } : {}),
   };
 }
 

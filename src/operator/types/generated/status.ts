@@ -256,7 +256,7 @@ export interface SeenClient {
    * on.
    */
   readonly gateway?: boolean;
-  /** When it last did. Updated at most once an hour. Absent in the status of older operators. */
+  /** When it last did. Updated at most once an hour. */
   readonly gatewayLastSeen?: string;
 }
 
@@ -907,10 +907,9 @@ export interface EtcdClusterStatus {
   /** The quotas that are or were in spec.quotas. The operator changes no others. */
   readonly managedQuotas?: readonly ManagedQuota[];
   /**
-   * Version of the pod defaults. Version 1 sets default resources, and spreads members over nodes
-   * even if a node affinity is set. It requests 512Mi of memory, and version 2 adds the quota to
-   * that. Version 3 turns etcdOptions.quotaCompaction on. Absent in clusters of older operators.
-   * The defaults are in cluster/objects/pod.ts.
+   * Version of the pod defaults. Version 2 sets default resources, and spreads members over nodes
+   * even if a node affinity is set. Version 3 turns etcdOptions.quotaCompaction on. Absent in
+   * clusters of older operators. The defaults are in cluster/objects/pod.ts.
    */
   readonly podDefaults?: number;
   /**
