@@ -164,16 +164,17 @@ test("gcs: an upload sets its lock, and is found to be done after a lost answer"
 
 test("azure: an upload sets its lock, and is found to be done after a lost answer", async (t) => {
   const modeHeader = "x-ms-immutability-policy-mode";
+  // The service's headers have the modes in lower case.
   for (const [mode, wanted] of [
-    ["Governance", "Unlocked"],
-    ["Compliance", "Locked"],
+    ["Governance", "unlocked"],
+    ["Compliance", "locked"],
   ] as const) {
     const lock = lockForAnHour(mode);
     const stored: Record<string, string> = {};
     const commit: Answer = (response, { headers }) => {
       for (const name in headers)
         if (/^x-ms-(meta|immut)/.test(name)) stored[name] = `${headers[name]}`;
-      stored[modeHeader] = "Unlocked";
+      stored[modeHeader] = "unlocked";
       response.destroy();
     };
     const refused = raw(409, { "x-ms-error-code": "BlobImmutableDueToPolicy" });

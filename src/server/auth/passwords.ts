@@ -61,9 +61,11 @@ export class Passwords {
 
   /** Errors: RequestTooManyRequests, and Canceled if `wanted` is false when the work would start. */
   async hash(password: string, wanted: () => boolean = () => true): Promise<string> {
-    const hashed = await this.#inTurn(wanted, () => hash(password, this.cost));
+    // 2a is the version that Go writes.
+    const work = () => hash(password, { cost: this.cost, version: "2a" });
+    const hashed = await this.#inTurn(wanted, work);
     if (hashed === undefined) throw new EtcdError("Canceled");
-    return hashed.replace(/^\$2[by]\$/, "$2a$"); // Go's prefix; equivalent up to 72 bytes.
+    return hashed;
   }
 
   /**
@@ -76,7 +78,7 @@ export class Passwords {
     wanted: () => boolean,
     login = unknown,
   ): Promise<boolean> {
-    const work = () => verify(password, Buffer.from(hashed)).catch(() => false);
+    const work = () => verify(password, hashed);
     return (await this.#inTurn(wanted, work, login)) === true;
   }
 

@@ -15,7 +15,7 @@ export const additions: Readonly<Record<string, Addition>> = {
   "@aws-sdk/credential-provider-login": { texts: [apache] },
   "@aws-sdk/nested-clients": { texts: [apache] },
   "@nodable/entities": { texts: ["nodable.txt"] },
-  "@node-rs/bcrypt": { version: "1.10.8", texts: rust },
+  "@node-rs/bcrypt": { version: "2.0.0", texts: rust },
   "@node-rs/crc32": { version: "1.10.8", texts: rust },
   "@node-rs/xxhash": { version: "1.7.8", texts: rust },
   "data-uri-to-buffer": { texts: ["data-uri-to-buffer.txt"] },

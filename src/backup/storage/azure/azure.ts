@@ -2,7 +2,12 @@
 
 import { createHash, getFips } from "node:crypto";
 import type { Readable } from "node:stream";
-import type { BlobPrefix, BlockBlobClient, RestError } from "@azure/storage-blob";
+import {
+  type BlobPrefix,
+  type BlockBlobClient,
+  type RestError,
+  StorageResponseFormat,
+} from "@azure/storage-blob";
 import type { BackupErrorCode } from "../../errors.ts";
 import type { Destination, Lock } from "../../types.ts";
 import { CloudDestination } from "../cloud/destination.ts";
@@ -71,6 +76,8 @@ async function azureService(options: AzureOptions, env: Variables): Promise<Clou
         prefix,
         includeVersions: all,
         includeDeleted: all,
+        // The library would ask for Apache Arrow, which RowsClient does not read.
+        responseFormat: StorageResponseFormat.Xml,
         abortSignal,
         ...(startFrom && { startFrom }),
       };
@@ -143,7 +150,7 @@ function upload(blob: BlockBlobClient, id: string, lock: Lock | undefined): Uplo
     async finishLock(abortSignal) {
       if (policy?.policyMode !== "Locked") return;
       const found = await blob.getProperties({ abortSignal });
-      if (found.immutabilityPolicyMode?.toLowerCase() === "locked") return;
+      if (found.immutabilityPolicyMode === "Locked") return;
       await blob.setImmutabilityPolicy(policy, { abortSignal });
     },
     // Only deleting the blob would discard its blocks, and that could hit another writer's blob.
@@ -159,8 +166,9 @@ const codes: readonly (readonly [RegExp, BackupErrorCode])[] = [
 ];
 
 function refusalOf(error: unknown): ServiceRefusal | undefined {
-  const { statusCode: status, response, message } = error as RestError;
+  const { statusCode: status, response, details } = error as RestError;
   if (status === undefined) return undefined;
+  const { message = "" }: { message?: string } = details ?? {};
   // The answer to a HEAD request has its code only in this header.
   const name = response?.headers.get("x-ms-error-code") ?? "";
   const text = `${name} ${message.split("\n")[0]}`.trim();

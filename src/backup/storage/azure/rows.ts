@@ -31,14 +31,15 @@ export class RowsClient extends ContainerClient {
     options: StoragePipelineOptions,
   ) {
     super(url, credential, options);
-    this.storageClientContext.pipeline.addPolicy(
+    this.storageClientContext.client.pipeline.addPolicy(
       {
         name: "quoinRows",
         async sendRequest(request, next) {
           const response = await next(request);
           if (response.status !== 200 || !/[?&]comp=list(&|$)/.test(request.url)) return response;
           const rows: BlobRow[] = [];
-          const bodyAsText = response.bodyAsText?.replace(/<Blob>.*?<\/Blob>/gs, (xml) => {
+          // The library would take white space that is left in <Blobs> for a blob.
+          const bodyAsText = response.bodyAsText?.replace(/\s*<Blob>.*?<\/Blob>\s*/gs, (xml) => {
             // A hierarchical namespace lists its folders too, and keeps the empty ones.
             if (field(xml, "ResourceType") !== "directory") rows.push(rowOf(xml));
             return "";
