@@ -13,7 +13,7 @@ interface PluginConnection extends Pick<CommandContext, "api" | "namespace" | "d
   readonly title?: string;
 }
 
-export interface PluginIo extends Omit<CommandContext, keyof PluginConnection> {
+export interface PluginIo extends Omit<CommandContext, keyof PluginConnection | "flags"> {
   /** Returns the API client and default namespace. By default they come from the kubeconfig. */
   readonly connect?: (flags: Flags) => PluginConnection;
 }
@@ -46,6 +46,7 @@ export async function withContext<T>(
   try {
     return await work({
       ...io,
+      flags,
       apiOf(context, namespace) {
         const overriding = overridingFlags.find(({ name }) => name in flags);
         if (overriding !== undefined && context !== undefined) {

@@ -2,6 +2,7 @@
 import type { LocalZone } from "../lib/text/moment.ts";
 import type { KubeApi } from "../operator/runtime/index.ts";
 import { type Clock, pause } from "../ports/index.ts";
+import type { Flags } from "./commands/flags.ts";
 import type { Dial } from "./tunnel.ts";
 
 /** Runs etcdctl on the terminal with these ETCDCTL_ variables and no others. Resolves to its exit code. */
@@ -10,6 +11,8 @@ export type Etcdctl = (args: readonly string[], env: Record<string, string>) => 
 export interface CommandContext {
   readonly api: KubeApi;
   readonly namespace: string;
+  /** The flags that have chosen the Kubernetes of `api`. Printed commands repeat them. */
+  readonly flags?: Flags;
   /** The client for work in a second namespace. `context` names another context of the kubeconfig. */
   readonly apiOf?: (context: string | undefined, namespace: string) => KubeApi;
   readonly clock: Clock;

@@ -21,6 +21,7 @@ import { type EtcdCluster, type Pod, resources, type Secret } from "../operator/
 import { pemDialOptions } from "../trust/index.ts";
 import { isMemberPod, memberOf, podOfMember, readCluster, readOwned } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
+import { pluginFor } from "./commands/printed.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { openTunnel } from "./tunnel.ts";
 
@@ -145,7 +146,7 @@ async function choosePods(
     .sort((a, b) => rank(b) - rank(a));
   if (best === undefined) {
     throw new Refusal(
-      `no member of ${metadata.name} runs: see kubectl quoin status ${metadata.name}`,
+      `no member of ${metadata.name} runs: see ${pluginFor(context)} status ${metadata.name}`,
     );
   }
   if (!isForAll) return [best];

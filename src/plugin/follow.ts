@@ -10,6 +10,7 @@ import {
   type WorkProgress,
 } from "../operator/types/index.ts";
 import { pause } from "../ports/index.ts";
+import { flagReminder, kubectlFor, withReminder } from "./commands/printed.ts";
 import type { CommandContext } from "./context.ts";
 import { durationText, hanging } from "./status/table.ts";
 
@@ -41,7 +42,7 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
   const { api, namespace, clock, signal } = context;
   const startedMs = clock.nowMs();
   using output = new Output(context);
-  const checkHint = `To check on it: kubectl -n ${namespace} get ${resource.plural} ${name}`;
+  const checkHint = `To check on it: ${kubectlFor(context)} get ${resource.plural} ${name}`;
   for (;;) {
     const object = await orUndefined(api.get<T>(resource, namespace, name));
     if (object === undefined) {
@@ -49,13 +50,14 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
       return 1;
     }
     const progress = object.status?.progress;
-    for (const line of reporter.lines(object))
+    const lines = reporter.lines(object);
+    for (const line of lines.length > 0 ? [...lines, ...flagReminder(context)] : [])
       output.line(line.replaceAll(progressSuffix(progress), ""));
     if (object.status === undefined && clock.nowMs() - startedMs >= unobservedWarningMs)
       output.line(`the operator has not seen this ${resource.kind} yet; is it running?`);
     const end = reporter.end(object);
     if (end !== undefined) {
-      output.line(end.text);
+      output.line(end.ok ? end.text : withReminder(end.text, context));
       return end.ok ? 0 : 1;
     }
     if (signal.aborted || clock.nowMs() - startedMs >= timeoutMs) {

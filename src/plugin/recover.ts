@@ -16,6 +16,7 @@ import {
 } from "../operator/types/index.ts";
 import { readCluster } from "./cluster-objects.ts";
 import type { CommandLine } from "./commands/line.ts";
+import { pluginFor, type Reach, withReminder } from "./commands/printed.ts";
 import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type ProgressReporter } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
@@ -30,7 +31,7 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
     throw new UsageError("add --incident=ID: --survivor and --wait belong to a consent");
   }
   const cluster = await readCluster(line.cluster, context);
-  if (isImportInTheWay(cluster)) refuseDuringImport(cluster, "a recovery");
+  if (isImportInTheWay(cluster)) refuseDuringImport(cluster, "a recovery", context);
   const incident = cluster.status?.incident;
   if (incident === undefined) {
     const pause = cluster.spec.paused ? ", but only once you remove spec.paused" : "";
@@ -39,10 +40,11 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
     );
   }
   if (incidentId === undefined) {
-    stdout(describeIncident(incident, clock.wallMs()) + advice(namespace, line.cluster, incident));
+    const description = withReminder(describeIncident(incident, clock.wallMs()), context);
+    stdout(description + advice(line.cluster, incident, context));
     return 0;
   }
-  checkConsent(cluster, incident, incidentId, survivor);
+  checkConsent(cluster, incident, incidentId, survivor, context);
   const spec = { quorumRecovery: { incident: incidentId, survivor: survivor ?? null } };
   const metadata = { uid: cluster.metadata.uid };
   await api.patch(resources.etcdClusters, namespace, line.cluster, { metadata, spec });
@@ -51,20 +53,20 @@ export async function recover(line: CommandLine, context: CommandContext): Promi
   return follow(
     resources.etcdClusters,
     line.cluster,
-    recoveryReporter(incidentId),
+    recoveryReporter(incidentId, context),
     line.timeoutMs,
     context,
   );
 }
 
-function advice(namespace: string, name: string, incident: Incident): string {
+function advice(name: string, incident: Incident, reach: Reach): string {
   if (incident.survivor === undefined) {
     return "\nThe operator offers no recovery now: see docs/runbooks/quorum-lost.md\n";
   }
   return `
 Nothing was changed. ${recoveryPreface(incident)}
 
-  kubectl quoin -n ${namespace} recover ${name} --incident=${incident.id} --wait
+  ${pluginFor(reach)} recover ${name} --incident=${incident.id} --wait
 `;
 }
 
@@ -74,8 +76,9 @@ function checkConsent(
   incident: Incident,
   incidentId: string,
   survivor: string | undefined,
+  reach: Reach,
 ): void {
-  const again = `kubectl quoin recover ${cluster.metadata.name}`;
+  const again = `${pluginFor(reach)} recover ${cluster.metadata.name}`;
   if (incidentId !== incident.id) {
     throw new Refusal(`${incidentId} is not the open incident. Read the present one: ${again}`);
   }
@@ -91,11 +94,13 @@ function checkConsent(
     );
   }
   if (refusal === "NotOffered") {
-    throw new Refusal(`the operator offers no recovery now: ${incident.message}`);
+    throw new Refusal(
+      withReminder(`the operator offers no recovery now: ${incident.message}`, reach),
+    );
   }
 }
 
-function recoveryReporter(id: string): ProgressReporter<EtcdCluster> {
+function recoveryReporter(id: string, reach: Reach): ProgressReporter<EtcdCluster> {
   const recovery = ({ status }: EtcdCluster) =>
     status?.transition?.request === id ? status.transition : undefined;
   return {
@@ -110,7 +115,7 @@ function recoveryReporter(id: string): ProgressReporter<EtcdCluster> {
         if (cluster.status?.incident?.id === id) return undefined;
         return {
           ok: false,
-          text: `incident ${id} ended without a recovery: see kubectl quoin status`,
+          text: `incident ${id} ended without a recovery: see ${pluginFor(reach)} status ${cluster.metadata.name}`,
         };
       }
       if (current.phase !== "Completed" && current.phase !== "Failed") return undefined;

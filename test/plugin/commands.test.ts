@@ -193,6 +193,24 @@ test("move-leader never starts a standby, and promote still moves a leader", asy
   assert.match(JSON.stringify((await quoin("promote spare")).written), /IfSourceStopped/);
 });
 
+test("text from a status is followed by the flags that its commands need", async () => {
+  for (const command of ["status", "plan", "users", "approve"]) {
+    const plain = await quoin(`${command} orders`);
+    assert.doesNotMatch(plain.text + plain.errors, /suggests/, command);
+    const { text, errors } = await quoin(`${command} orders --context=staging`);
+    assert.match(text + errors, /^ *If the operator suggests .* add --context=staging$/m, command);
+  }
+  assert.deepEqual(await json("plan orders --context=staging"), await json("plan orders"));
+});
+
+test("the consent to a recovery goes to the context that showed the incident", async () => {
+  const incident = { id: "x1", since: "", message: "lost", members: [], survivor: "orders-b2c4d" };
+  const lost = object("EtcdCluster", "orders", { spec, status: { ...status, incident } });
+  const list = (kind: string) => (kind === "EtcdCluster" ? Promise.resolve([lost]) : undefined);
+  const { text } = await quoin("status orders --context=staging", { list });
+  assert.match(text, /^ +kubectl --context=staging -n shop patch etcdcluster orders /m);
+});
+
 test("status, plan and users print the documented JSON", async () => {
   const orders = { namespace: "shop", name: "orders" };
   const counts = { available: true, observed: true, replicas: 1, readyReplicas: 1 };

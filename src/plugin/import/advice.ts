@@ -9,12 +9,13 @@ import {
   tlsOf,
 } from "../../operator/cluster/objects/index.ts";
 import { type EtcdCluster, isImporting } from "../../operator/types/index.ts";
+import { kubectlFor, pluginFor, type Reach } from "../commands/printed.ts";
 import { Refusal } from "../context.ts";
 import { type ImportDraft, labelImport } from "./draft.ts";
 import { movePolicies } from "./network-policy.ts";
 
-export const importCommand = ({ metadata }: EtcdCluster, flags: string): string =>
-  `kubectl quoin -n ${metadata.namespace} import ${metadata.name} ${flags}`;
+export const importCommand = ({ metadata }: EtcdCluster, flags: string, reach: Reach): string =>
+  `${pluginFor(reach)} import ${metadata.name} ${flags}`;
 
 /** Whether the data is copied once by a snapshot, instead of the members being replaced one by one. */
 const isSnapshotMode = ({ spec }: EtcdCluster): boolean =>
@@ -39,9 +40,9 @@ export function adviceBefore(
   return `${section("Changed:", changed)}${section("Not carried over:", dropped)}${section("Before the move:", [...warnings, ...precautions])}\n`;
 }
 
-export function adviceAfter(cluster: EtcdCluster): string {
-  const { name, namespace } = cluster.metadata;
-  const kubectl = `kubectl -n ${namespace}`;
+export function adviceAfter(cluster: EtcdCluster, reach: Reach): string {
+  const { name } = cluster.metadata;
+  const kubectl = kubectlFor(reach);
   const aliases = cluster.spec.serviceAliases ?? [];
   const selector = JSON.stringify([
     { op: "add", path: "/spec/selector", value: aliasSelector(cluster) },
@@ -70,9 +71,9 @@ export function adviceAfter(cluster: EtcdCluster): string {
 }
 
 /** The backups are deleted first, because their finished pods keep the PVC from being deleted. */
-export function adviceAfterAbort({ metadata: { name, namespace } }: EtcdCluster): string {
+export function adviceAfterAbort({ metadata: { name } }: EtcdCluster, reach: Reach): string {
   const command = (words: string, label: string): string =>
-    `  kubectl -n ${namespace} ${words} -l ${label}=${name}\n`;
+    `  ${kubectlFor(reach)} ${words} -l ${label}=${name}\n`;
   return [
     "A new attempt reuses the import's other objects. To delete them, with the backups on their volume:\n",
     command("delete etcdbackup", labelLastBackupOf),
@@ -83,7 +84,7 @@ export function adviceAfterAbort({ metadata: { name, namespace } }: EtcdCluster)
 }
 
 /** A section of `kubectl quoin status`. Empty once the import has ended, unless an action or a warning is left. */
-export function describeImport(cluster: EtcdCluster): string {
+export function describeImport(cluster: EtcdCluster, reach: Reach): string {
   const importStatus = cluster.status?.import;
   if (
     importStatus === undefined ||
@@ -101,7 +102,7 @@ export function describeImport(cluster: EtcdCluster): string {
     "waits for": importStatus.action?.command,
     "to go on":
       (isImporting(cluster) || importStatus.action) &&
-      importCommand(cluster, importStatus.phase === "Returning" ? "--abort" : "--apply"),
+      importCommand(cluster, importStatus.phase === "Returning" ? "--abort" : "--apply", reach),
   };
   const lines = Object.entries(rows).map(([title, text]) =>
     text ? `  ${title.padEnd(12)} ${text}\n` : "",
@@ -110,9 +111,9 @@ export function describeImport(cluster: EtcdCluster): string {
 }
 
 /** A request during an import would stay in the spec, and take effect unexpectedly right after the import. */
-export function refuseDuringImport(cluster: EtcdCluster, what: string): void {
+export function refuseDuringImport(cluster: EtcdCluster, what: string, reach: Reach): void {
   if (!isImporting(cluster)) return;
   throw new Refusal(
-    `${what} must wait until the import has completed; it is in phase ${cluster.status?.import?.phase}. To go on with it: ${importCommand(cluster, "--apply")}`,
+    `${what} must wait until the import has completed; it is in phase ${cluster.status?.import?.phase}. To go on with it: ${importCommand(cluster, "--apply", reach)}`,
   );
 }

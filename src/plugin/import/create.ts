@@ -4,6 +4,7 @@
  */
 import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
 import { resources, type Secret } from "../../operator/types/index.ts";
+import { kubectlFor } from "../commands/printed.ts";
 import { Refusal } from "../context.ts";
 import { type ImportDraft, labelImport } from "./draft.ts";
 
@@ -39,7 +40,7 @@ async function write(
   if (found.metadata.deletionTimestamp !== undefined) {
     const holder =
       resource === resources.volumes
-        ? `. The pods of its EtcdBackups hold it: see kubectl -n ${namespace} describe pvc ${metadata.name}`
+        ? `. The pods of its EtcdBackups hold it: see ${kubectlFor(draft.context)} describe pvc ${metadata.name}`
         : "";
     throw new Refusal(`wait until ${kind} ${metadata.name} is gone: it is being deleted${holder}`);
   }

@@ -8,6 +8,7 @@ import { checkExists, checkStorage, destinationOf } from "../backups/storage.ts"
 import { readCluster } from "../cluster-objects.ts";
 import type { Flags } from "../commands/flags.ts";
 import type { CommandLine } from "../commands/line.ts";
+import { withReminder } from "../commands/printed.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { checkRights } from "./actions.ts";
 import { adviceBefore, describeImport, importCommand } from "./advice.ts";
@@ -43,7 +44,7 @@ export async function importCluster(line: CommandLine, context: CommandContext):
   const otherImport = items.find((it) => it.metadata.name !== name && importsSameSet(it));
   if (otherImport)
     throw new Refusal(
-      `${from} is being imported already: ${importCommand(otherImport, "--apply")}`,
+      `${from} is being imported already: ${importCommand(otherImport, "--apply", context)}`,
     );
   return begin(await beginDraft(name, from, flags, context), line);
 }
@@ -130,14 +131,14 @@ async function resume(
   const { name } = cluster.metadata;
   if (line.flags.snapshot && cluster.spec.bootstrap?.import?.mode !== "Snapshot") {
     throw new Refusal(
-      `${name} began without --snapshot. End that attempt first: ${importCommand(cluster, "--abort")}`,
+      `${name} began without --snapshot. End that attempt first: ${importCommand(cluster, "--abort", context)}`,
     );
   }
   context.stderr(
     `EtcdCluster ${name} exists, and keeps its spec. To change it, use kubectl edit.\n`,
   );
   if (!line.flags.apply) {
-    context.stderr(describeImport(cluster));
+    context.stderr(withReminder(describeImport(cluster, context), context));
     return 0;
   }
   await checkRights(cluster, context);

@@ -14,6 +14,7 @@ import {
 } from "../../operator/types/index.ts";
 import { pause } from "../../ports/index.ts";
 import type { CommandLine } from "../commands/line.ts";
+import { flagReminder, pluginFor, type Reach } from "../commands/printed.ts";
 import type { CommandContext } from "../context.ts";
 import { isTransient, Output } from "../follow.ts";
 import { activityOf, isObserved, problemLinesOf } from "../spec-changes.ts";
@@ -78,13 +79,15 @@ export async function followMove(
   output.line(
     `${signal.aborted ? "stopped" : "timed out"}; the import waits at the next step that needs you`,
   );
-  context.stdout(nextCommands(move.latest));
+  context.stdout(nextCommands(move.latest, context));
   return 1;
 }
 
-const nextCommands = (cluster: EtcdCluster, flags = "--apply"): string =>
-  (cluster.metadata.deletionTimestamp ? "" : `To go on:   ${importCommand(cluster, flags)}\n`) +
-  `To go back: ${importCommand(cluster, "--abort")}\n`;
+const nextCommands = (cluster: EtcdCluster, reach: Reach, flags = "--apply"): string =>
+  (cluster.metadata.deletionTimestamp
+    ? ""
+    : `To go on:   ${importCommand(cluster, flags, reach)}\n`) +
+  `To go back: ${importCommand(cluster, "--abort", reach)}\n`;
 
 /** Resolves to the exit code, or to undefined while the move continues. */
 async function poll(move: FollowedMove): Promise<number | undefined> {
@@ -95,12 +98,12 @@ async function poll(move: FollowedMove): Promise<number | undefined> {
   );
   if (cluster === undefined || cluster.metadata.uid !== uid) {
     output.line(`EtcdCluster ${name} was deleted`);
-    context.stdout(adviceAfterAbort(initial));
+    context.stdout(adviceAfterAbort(initial, context));
     return line.flags.abort || deletionTimestamp ? 0 : 1;
   }
   move.latest = cluster;
   const { import: importStatus, progress } = cluster.status ?? {};
-  for (const text of [activityOf(cluster), ...problemLinesOf(cluster)])
+  for (const text of [activityOf(cluster), ...problemLinesOf(cluster), ...flagReminder(context)])
     output.line(text.replaceAll(progressSuffix(progress), ""));
   output.progress(progress);
   if (!isObserved(cluster)) return undefined;
@@ -113,7 +116,8 @@ async function poll(move: FollowedMove): Promise<number | undefined> {
   if (importStatus?.phase === "Completed" && isTrueForCurrentSpec(cluster, "Ready")) {
     output.line(`Completed: ${name} is ready`);
     context.stdout(
-      (importStatus.movedRevision ? describeImport(cluster) : "") + adviceAfter(cluster),
+      (importStatus.movedRevision ? describeImport(cluster, context) : "") +
+        adviceAfter(cluster, context),
     );
     return 0;
   }
@@ -130,7 +134,7 @@ async function takeOver(move: FollowedMove, cluster: EtcdCluster): Promise<numbe
     "Replace the old members? Their pods' names stop working, and after the last one there is no way back.";
   if (move.hasConsented || !(line.flags.yes || (await context.confirm?.(question)))) {
     output.line("the import waits for your consent");
-    context.stdout(nextCommands(cluster, "--apply --yes"));
+    context.stdout(nextCommands(cluster, context, "--apply --yes"));
     return 0;
   }
   const spec = { bootstrap: { import: { takeOver: true } } };
@@ -151,8 +155,8 @@ function endIfStalled(move: FollowedMove, cluster: EtcdCluster): number | undefi
   }
   if (clock.nowMs() - move.progressedMs < (isRefused ? refusedMs : blockedMs)) return undefined;
   move.output.line(
-    `${problem.reason} lasts, and the operator keeps trying: see ${runbookOf("cluster", problem.reason) ?? "kubectl quoin status"}`,
+    `${problem.reason} lasts, and the operator keeps trying: see ${runbookOf("cluster", problem.reason) ?? `${pluginFor(move.context)} status ${cluster.metadata.name}`}`,
   );
-  stdout(nextCommands(cluster));
+  stdout(nextCommands(cluster, move.context));
   return 1;
 }

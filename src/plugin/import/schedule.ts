@@ -10,6 +10,7 @@ import {
   resources,
 } from "../../operator/types/index.ts";
 import { destinationOf, jobOf } from "../backups/storage.ts";
+import { kubectlFor } from "../commands/printed.ts";
 import { Refusal } from "../context.ts";
 import { addObject, type ImportDraft, listIfAllowed } from "./draft.ts";
 
@@ -52,7 +53,7 @@ function checkDisasterRecovery(
   if (!/^(yes|true|1)$/i.test(settings.get("disaster-recovery")?.value ?? "")) return;
   const volume = pod.volumes?.find(({ name }) => name === "snapshot-volume");
   const claim = volume?.persistentVolumeClaim?.claimName ?? `${set.metadata.name}-snapshotter`;
-  const keep = `KEEP THE OLD SNAPSHOTS FIRST: kubectl -n ${context.namespace} annotate pvc ${claim} helm.sh/resource-policy=keep\n    Bitnami's charts before 10.7.1 delete their claim with the upgrade that turns off disasterRecovery or etcd.`;
+  const keep = `KEEP THE OLD SNAPSHOTS FIRST: ${kubectlFor(context)} annotate pvc ${claim} helm.sh/resource-policy=keep\n    Bitnami's charts before 10.7.1 delete their claim with the upgrade that turns off disasterRecovery or etcd.`;
   if (flags.snapshot) {
     warnings.push(keep);
     return;

@@ -17,11 +17,12 @@ import {
   runbookOf,
   sideOf,
 } from "../../operator/types/index.ts";
+import { pluginFor, type Reach } from "../commands/printed.ts";
 import { row } from "./archive.ts";
 import { age } from "./table.ts";
 
-const command = ({ metadata }: EtcdCluster): string =>
-  `kubectl quoin -n ${metadata.namespace} switchover ${metadata.name}`;
+const command = ({ metadata }: EtcdCluster, reach: Reach): string =>
+  `${pluginFor(reach)} switchover ${metadata.name}`;
 
 /**
  * Whether a standby was promoted in this cluster's place without a handover. That successor lacks
@@ -31,10 +32,10 @@ export const isSuperseded = (cluster: EtcdCluster): boolean =>
   conditionOf(cluster, "Superseded")?.status === "True";
 
 /** The steps of a switchover that are still to come, whoever takes them. */
-export function handoverWork(cluster: EtcdCluster): string[] {
+export function handoverWork(cluster: EtcdCluster, reach: Reach): string[] {
   const { phase, standby = "its standby" } = cluster.status?.handover ?? {};
   const follow = (successor: string): string =>
-    `become a standby of ${successor}, if you run ${command(cluster)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
+    `become a standby of ${successor}, if you run ${command(cluster, reach)} --to=${successor.includes("/") ? successor : "NAMESPACE/NAME"}`;
   if (cluster.status?.demotion !== undefined) return ["stop the members, and become a standby"];
   // After a reopening, this side may have the clients' writes. So the operator's own advice is shown, and not "become a standby".
   if (lastReopening(cluster) !== undefined && isSuperseded(cluster))
@@ -84,8 +85,8 @@ function epochText(cluster: EtcdCluster): string | undefined {
   }
 }
 
-export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
-  const next = row("Next", handoverWork(cluster)[0]);
+export function describeHandover(cluster: EtcdCluster, nowMs: number, reach: Reach): string {
+  const next = row("Next", handoverWork(cluster, reach)[0]);
   const handover = cluster.status?.handover;
   if (isSuperseded(cluster)) {
     const page = row("What to do", runbookOf("cluster", "SuccessorFound"));
@@ -96,7 +97,7 @@ export function describeHandover(cluster: EtcdCluster, nowMs: number): string {
   const storage = stored || phase === "HandedOver" ? "has" : "does not yet have";
   const wayBack = cluster.spec.pair
     ? `set spec.pair.primary to ${sideOf(cluster)} on both sides`
-    : `${command(cluster)} --reopen`;
+    : `${command(cluster, reach)} --reopen`;
   return [
     `HANDOVER ${id}${standby ? ` to ${standby}` : ""}: ${phase}, for ${age(since, nowMs)}\n`,
     row(

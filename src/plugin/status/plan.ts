@@ -25,7 +25,9 @@ import {
   readOwned,
   timeOf,
 } from "../cluster-objects.ts";
+import type { Flags } from "../commands/flags.ts";
 import type { CommandLine } from "../commands/line.ts";
+import { pluginFor, type Reach, withReminder } from "../commands/printed.ts";
 import type { CommandContext } from "../context.ts";
 import { awaitedHandover } from "./archive.ts";
 import { describeAbandoned, handoverWork } from "./handover.ts";
@@ -42,8 +44,8 @@ export async function plan(line: CommandLine, context: CommandContext): Promise<
       readOwned<Pod>(resources.pods, line.cluster, context),
       readEvents([cluster], context),
     ]);
-    if (isJson) return () => jsonLine(planOf(cluster, pods, events));
-    return (nowMs) => describePlan(cluster, pods, events, nowMs);
+    if (isJson) return () => jsonLine(planOf(cluster, pods, events, line.flags));
+    return (nowMs) => describePlan(cluster, pods, events, nowMs, line.flags);
   };
   if (line.flags.watch) return watch(poll, isJson, context);
   context.stdout((await poll())(context.clock.wallMs()));
@@ -85,11 +87,15 @@ const planOf = (
   cluster: EtcdCluster,
   pods: readonly Pod[],
   events: readonly ClusterEvent[],
+  flags: Flags,
 ): PlanDocument => ({
   namespace: cluster.metadata.namespace,
   name: cluster.metadata.name,
   ...nextStep(cluster),
-  workLeft: workLeft(cluster, pods.filter(isMemberPod)),
+  workLeft: workLeft(cluster, pods.filter(isMemberPod), {
+    namespace: cluster.metadata.namespace ?? "",
+    flags,
+  }),
   lastSteps: events
     .filter(({ type }) => type === "Normal")
     .slice(-stepsShown)
@@ -101,11 +107,18 @@ export function describePlan(
   pods: readonly Pod[],
   events: readonly ClusterEvent[],
   nowMs: number,
+  flags: Flags = {},
 ): string {
-  const { namespace, name, workLeft: work, lastSteps, ...next } = planOf(cluster, pods, events);
+  const {
+    namespace,
+    name,
+    workLeft: work,
+    lastSteps,
+    ...next
+  } = planOf(cluster, pods, events, flags);
   const steps = lastSteps.map(({ time, reason, message }) => [age(time, nowMs), reason, message]);
   return [
-    `EtcdCluster ${namespace}/${name}\n${indent(describeStep(next))}`,
+    `EtcdCluster ${namespace}/${name}\n${indent(withReminder(describeStep(next), { flags }))}`,
     ...(work.length === 0 ? [] : [`Left to do\n${work.map((it) => `  - ${it}\n`).join("")}`]),
     ...(cluster.status?.abandoned === undefined ? [] : [describeAbandoned(cluster)]),
     ...(steps.length === 0 ? [] : [`Last steps\n${indent(table(["AGE", "REASON", ""], steps))}`]),
@@ -156,7 +169,7 @@ function nextStep(cluster: EtcdCluster): NextStep {
   return { ...step, problem: { reason, message, runbook: runbookOf("cluster", reason) } };
 }
 
-function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
+function workLeft(cluster: EtcdCluster, pods: readonly Pod[], reach: Reach): string[] {
   const { spec, status = {} } = cluster;
   const { transition, incident, replacing, joining, removing, volumeSize, members = [] } = status;
   const size = storageSize(cluster);
@@ -170,13 +183,13 @@ function workLeft(cluster: EtcdCluster, pods: readonly Pod[]): string[] {
   if (status.standby !== undefined) return [`after ${start}, start ${count(spec.replicas)}`];
   if (isImporting(cluster)) return [`finish the import, which is in phase ${status.import?.phase}`];
   return [
-    ...handoverWork(cluster),
+    ...handoverWork(cluster, reach),
     isGrowing && `grow the volumes from ${volumeSize} to ${size}`,
     isUnderWay &&
       `finish the ${transition.kind.toLowerCase()}, which is in phase ${transition.phase}`,
     incident !== undefined &&
       !isUnderWay &&
-      `regain the quorum: kubectl quoin recover ${cluster.metadata.name} shows the choices`,
+      `regain the quorum: ${pluginFor(reach)} recover ${cluster.metadata.name} shows the choices`,
     replacing !== undefined && `replace ${replacing.member}: ${replacing.message}`,
     voters < spec.replicas &&
       `add ${count(spec.replicas - voters)}${joining === undefined ? "" : `, first ${joining}`}`,

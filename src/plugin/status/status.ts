@@ -31,7 +31,7 @@ export async function status(line: CommandLine, context: CommandContext): Promis
   const format = (views: readonly ClusterView[]) => (nowMs: number) => {
     if (isJson) return jsonLine({ clusters: views.map(documentOf) });
     if (cluster === "") return listClusters(views, namespace, nowMs);
-    return views[0] === undefined ? `${missing}\n` : describeCluster(views[0], nowMs);
+    return views[0] === undefined ? `${missing}\n` : describeCluster(views[0], nowMs, flags);
   };
   const read = () => readViews(namespace, cluster, context);
   if (flags.watch) return watch(async () => format(await read()), isJson, context);

@@ -13,6 +13,7 @@ import {
 } from "../../operator/types/index.ts";
 import { readCluster, readReferring } from "../cluster-objects.ts";
 import type { CommandLine } from "../commands/line.ts";
+import { withReminder } from "../commands/printed.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { age, hanging, indent, jsonLine, table } from "./table.ts";
 
@@ -30,7 +31,10 @@ export async function users(line: CommandLine, context: CommandContext): Promise
   const etcdUsers = await list<EtcdUser>(resources.etcdUsers);
   const roles = await list<EtcdRole>(resources.etcdRoles);
   if (line.flags.output === "json") context.stdout(jsonLine(documentOf(cluster, etcdUsers, roles)));
-  else context.stdout(describeUsers(cluster, etcdUsers, roles, context.clock.wallMs()));
+  else
+    context.stdout(
+      withReminder(describeUsers(cluster, etcdUsers, roles, context.clock.wallMs()), context),
+    );
   return 0;
 }
 

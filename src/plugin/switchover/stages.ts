@@ -32,7 +32,7 @@ import {
 import { Refusal } from "../context.ts";
 import { activityOf, isObserved, problemLinesOf } from "../spec-changes.ts";
 import { isSuperseded } from "../status/handover.ts";
-import { commandFor, type SwitchSide, type SwitchSides } from "./sides.ts";
+import { commandFor, reminderOf, type SwitchSide, type SwitchSides } from "./sides.ts";
 
 /** The stages in their order. Those in capitals change a spec, and the others wait. */
 const stages = [
@@ -200,8 +200,12 @@ function hasArchivedSinceStart({ cluster, schedules: [schedule] }: SwitchSide): 
 export const isPromotedAndArchiving = (to: SwitchSide): boolean =>
   isFinal(to.cluster.status?.transition?.phase ?? "Completed") && hasArchivedSinceStart(to);
 
-const activityLines = ({ title, cluster }: SwitchSide): string[] =>
-  [activityOf(cluster), ...problemLinesOf(cluster)].map((text) => `${title}: ${text}`);
+const activityLines = (side: SwitchSide): string[] => [
+  ...[activityOf(side.cluster), ...problemLinesOf(side.cluster)].map(
+    (text) => `${side.title}: ${text}`,
+  ),
+  ...reminderOf(side),
+];
 
 /** What a waiting stage waits for. */
 export function waitLines({ from, to }: SwitchSides, stage: SwitchStage): string[] {

@@ -14,8 +14,8 @@ import {
   runLookBackCommand,
   storageFlags,
 } from "../../commands/look-back/index.ts";
-import { repeatedFlagNames } from "../commands/flags.ts";
 import { type CommandLine, flagArguments } from "../commands/line.ts";
+import { connectionArguments } from "../commands/printed.ts";
 import { type CommandContext, Refusal } from "../context.ts";
 import { clientThrough, openTunnels } from "../exec.ts";
 import { StorageJobs } from "./storage-jobs.ts";
@@ -41,7 +41,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
     return clientThrough(tunnels);
   };
   // The output can suggest an undo command, which needs these flags again.
-  const repeated = [...repeatedFlagNames, "secret", "schedule", "identity", "image"];
+  const repeated = ["secret", "schedule", "identity", "image"];
   const clusterArguments = [line.cluster, `--namespace=${context.namespace}`];
   try {
     return await runLookBackCommand(command, {
@@ -59,6 +59,7 @@ export async function undo(line: CommandLine, context: CommandContext): Promise<
         "quoin",
         "undo",
         ...clusterArguments,
+        ...connectionArguments(context),
         ...flagArguments(line.flags, repeated),
       ],
     });

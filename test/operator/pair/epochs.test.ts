@@ -409,7 +409,9 @@ test("beside TurnLost, neither SuccessorFound nor the plugin repeats the choice 
   const site = (await splitByOldManifest()).site(a);
   assert.match(site.says("Superseded"), /^True SuccessorFound.*as problem TurnLost says/s);
   assert.doesNotMatch(site.says("Superseded"), /consent/);
-  assert.deepEqual(handoverWork(site.cluster), ["wait for your choice, as problem TurnLost says"]);
+  assert.deepEqual(handoverWork(site.cluster, { namespace: "a" }), [
+    "wait for your choice, as problem TurnLost says",
+  ]);
 });
 
 test("while both sides serve, nobody is told to fix the handover of an old manifest", async () => {

@@ -88,6 +88,25 @@ test("--abort returns to the old members, and a new attempt reuses what is left"
   assert.equal((await shop.run(`${apply} --yes`)).code, 0);
 });
 
+test("every printed command goes to the Kubernetes that the flags have chosen", async () => {
+  const shop = withOperator();
+  const lines = [
+    apply,
+    `${apply} other`,
+    "status db-quoin",
+    "restart db-quoin",
+    "import db-quoin --abort --yes",
+    `${apply} --yes`,
+  ];
+  for (const line of lines) {
+    const { text, errors } = await shop.run(`${line} --context=a&b --as=eve --token=hush`);
+    const commands = (text + errors).match(/kubectl [^:\n]*-n shop/g) ?? [];
+    assert.notDeepEqual(commands, [], line);
+    for (const command of commands)
+      assert.match(command, /^kubectl (quoin )?'--context=a&b' --as=eve -n shop$/);
+  }
+});
+
 test("a new attempt does not reuse a claim that is being deleted", async () => {
   const shop = withOperator();
   await shop.run(apply);
@@ -109,7 +128,9 @@ test("after a copy, applications are told of a new CA only if there is one", () 
   const after = (mode: string): string => {
     const spec = { bootstrap: { import: { mode: "Snapshot" } } };
     const status = { tls: { client: mode } };
-    return adviceAfter(object("EtcdCluster", "db-quoin", { spec, status }) as EtcdCluster);
+    return adviceAfter(object("EtcdCluster", "db-quoin", { spec, status }) as EtcdCluster, {
+      namespace: "shop",
+    });
   };
   assert.match(after("Operator"), /certificates in Secret db-quoin-client/);
   for (const mode of ["Secret", "Disabled"]) assert.doesNotMatch(after(mode), /certificates/);

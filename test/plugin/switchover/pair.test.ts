@@ -31,6 +31,15 @@ async function stoppedAt(phase: string): Promise<Sites> {
   return sites;
 }
 
+test("each side's commands get that side's context", async () => {
+  const sites = paired();
+  sites.onPause = () => sites.shop.cluster.status?.handover?.phase === "Closed";
+  const flags = "--context=east --to-context=east-2 --as=eve";
+  const text = await ends(sites, `${forth} ${flags} --apply`, 1);
+  assert.match(text, /To go back: kubectl quoin --context=east --as=eve -n shop switchover/);
+  assert.match(text, /dr\/orders in east-2: .* add --context=east-2 --as=eve$/m);
+});
+
 test("a pair needs no --to, and only its primary changes, first on the standby", async () => {
   const sites = paired();
   const dry = await ends(sites, "switchover orders");

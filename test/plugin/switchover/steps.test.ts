@@ -113,7 +113,10 @@ test("status and plan show a closed cluster and a standby that waits", async () 
   assert.match(await shown("plan orders"), /stay closed until dr\/orders takes over/);
   const { cluster } = sites.shop;
   const { standby: _, ...handover } = cluster.status?.handover ?? assert.fail();
-  assert.deepEqual(handoverWork({ ...cluster, status: { ...cluster.status, handover } }), []);
+  assert.deepEqual(
+    handoverWork({ ...cluster, status: { ...cluster.status, handover } }, { namespace: "a" }),
+    [],
+  );
   assert.match(await shown("-n dr status orders"), /AwaitingHandover.*Takes over .* it is ready/s);
   assert.match(await shown("-n dr plan orders"), /after handover \S+, start 1 member/);
 });

@@ -16,6 +16,7 @@ import {
   type Secret,
 } from "../../../operator/types/index.ts";
 import { readCertificate } from "../../../pki/index.ts";
+import { kubectlFor, pluginFor, type Reach } from "../../commands/printed.ts";
 import type { CommandContext } from "../../context.ts";
 import { podsOf } from "./labels.ts";
 import { labelPolicyOf, type NetworkPolicy, policiesOfCopy } from "./network-policies.ts";
@@ -74,7 +75,7 @@ function hostsOf(pem: string): readonly string[] {
 }
 
 /** What differs from the original, and how to connect. */
-export function describeCopy({ name, original, spec, policies }: Copy, namespace: string): string {
+export function describeCopy({ name, original, spec, policies }: Copy, reach: Reach): string {
   const from = original.metadata.name;
   const left = omittedFields(original.spec, spec);
   const client = spec.tls?.client?.mode;
@@ -85,11 +86,11 @@ export function describeCopy({ name, original, spec, policies }: Copy, namespace
   return [
     left.length > 0 && `Not copied from ${from}, or only in part: ${left.join(", ")}`,
     policies.length > 0 &&
-      `${name} has the network policies of ${from}. After deleting it, run: kubectl -n ${namespace} delete networkpolicy -l ${labelPolicyOf}=${name}`,
+      `${name} has the network policies of ${from}. After deleting it, run: ${kubectlFor(reach)} delete networkpolicy -l ${labelPolicyOf}=${name}`,
     hasOwnCa && `${name} has its own CA. Clients mount the Secret ${name}-client`,
     spec.auth?.enabled &&
       `Authentication is on. ${login}. To give an application access, create an EtcdUser with clusterRef ${name}`,
-    `To read it${spec.auth?.enabled ? " as root" : ""} once it serves: kubectl quoin -n ${namespace} exec ${name} -- get "" --prefix --keys-only --limit=10`,
+    `To read it${spec.auth?.enabled ? " as root" : ""} once it serves: ${pluginFor(reach)} exec ${name} -- get "" --prefix --keys-only --limit=10`,
   ]
     .flatMap((line) => (line ? [`${line}\n`] : []))
     .join("");
