@@ -95,7 +95,8 @@ export function dialer(
       const next = proxy === undefined ? where : { host: proxy.host, port: proxy.port };
       const socket = connect({ ...next, lookup: dialLookup });
       socket.setNoDelay(true);
-      const fail = (error: Error): void => done(new DialFailure(explainDial(error)));
+      const fail = (error: Error): void =>
+        done(new DialFailure(explainDial(error), { isUnreachable: true }));
       socket.once("error", fail);
       let secured: Socket | undefined;
       const begin = (): void => {

@@ -3,7 +3,7 @@
 import { badArgs, type Flags } from "../cli/index.ts";
 import type { TlsOptions } from "../client/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { type KeyPair, loadKeyPair } from "../trust/index.ts";
+import { type KeyPair, KeyPairError, loadKeyPair } from "../trust/index.ts";
 
 /**
  * Reads the global TLS flags, or make-mirror's `--dest-*`. Returns undefined if no flag asks for
@@ -38,8 +38,7 @@ function checkedPair(cert: Buffer, key: Buffer): KeyPair {
     process.getBuiltinModule("node:tls").createSecureContext({ ...pair, ca: [] });
     return pair;
   } catch (error) {
-    const message = messageOf(error);
-    throw badArgs(message.startsWith("tls: ") ? message : `tls: ${message}`);
+    throw badArgs(error instanceof KeyPairError ? error.message : `tls: ${messageOf(error)}`);
   }
 }
 

@@ -5,10 +5,16 @@ import net from "node:net";
 import type tls from "node:tls";
 import { discarded } from "../collector/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { asGoSays, noCertificate } from "../lib/network/connection-failure.ts";
+import { asGoSays } from "../lib/network/connection-failure.ts";
 import { remoteHostPort, remoteIp } from "../lib/network/remote-address.ts";
 import type { Clock, Fields, Logger } from "../ports/index.ts";
-import { acceptTls, CertificateError, leafOf, namesOf } from "../trust/index.ts";
+import {
+  acceptTls,
+  CertificateError,
+  leafOf,
+  NoCertificateError,
+  namesOf,
+} from "../trust/index.ts";
 import { type AddressResolver, addressProblem, systemResolver } from "./address.ts";
 import { bind, type Where } from "./bind.ts";
 import { type Handshake, Handshakes } from "./handshakes.ts";
@@ -344,7 +350,7 @@ function loggedNames(socket: net.Socket): Fields {
 
 /** The alert that a Go server would send. */
 function alertFor(problem: Error): string {
-  if (problem.message === noCertificate) return "certificate required";
+  if (problem instanceof NoCertificateError) return "certificate required";
   const kind = problem instanceof CertificateError ? problem.kind : undefined;
   if (kind === "unknown-authority") return "unknown certificate authority";
   return kind === "expired" ? "expired certificate" : "bad certificate";

@@ -2,9 +2,9 @@
 import type { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { TLSSocket, TLSSocketOptions } from "node:tls";
-import { noCertificate } from "../lib/network/connection-failure.ts";
 import type { Authorities } from "./authorities.ts";
 import { formProblem, malformed, pathProblem } from "./chain.ts";
+import { NoCertificateError } from "./error.ts";
 import { nodeTls } from "./node.ts";
 import { judgePresented } from "./presented.ts";
 
@@ -78,7 +78,7 @@ function clientProblem(
   authorities: Authorities,
   refusal: AcceptOptions["refusal"],
 ): Error | undefined {
-  if (!socket.ssl.hasPeerCertificate()) return new Error(noCertificate);
+  if (!socket.ssl.hasPeerCertificate()) return new NoCertificateError();
   const isVerified = socket.ssl.verifyError() === null;
   if (isVerified && refusal === undefined) return undefined;
   const problemOf = (chain: readonly X509Certificate[]): Error | undefined => {

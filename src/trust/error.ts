@@ -1,5 +1,5 @@
 /** Why a peer's certificate is refused. */
-import { refusedCode } from "../lib/network/connection-failure.ts";
+import { noCertificate, refusedCode } from "../lib/network/connection-failure.ts";
 
 /**
  * `weak` and `unsupported` are the named differences from Go (docs/differences.md#tls). They are
@@ -16,5 +16,12 @@ export class CertificateError extends Error {
   constructor(kind: CertificateErrorKind, reason: string) {
     super(`tls: failed to verify certificate: x509: ${reason}`);
     this.kind = kind;
+  }
+}
+
+/** A client that must show a certificate has shown none. */
+export class NoCertificateError extends Error {
+  constructor() {
+    super(noCertificate);
   }
 }

@@ -10,8 +10,8 @@ export {
   pemDialOptions,
   verifyingAgent,
 } from "./dial.ts";
-export { CertificateError } from "./error.ts";
-export { type KeyPair, loadKeyPair } from "./key-pair.ts";
+export { CertificateError, NoCertificateError } from "./error.ts";
+export { type KeyPair, KeyPairError, loadKeyPair } from "./key-pair.ts";
 export {
   commonNameOf,
   hostProblem,

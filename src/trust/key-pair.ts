@@ -11,8 +11,15 @@ export interface KeyPair {
   readonly key: Buffer;
 }
 
+/** The message has the wording of Go's crypto/tls. */
+export class KeyPairError extends Error {
+  constructor(reason: string, options?: ErrorOptions) {
+    super(`tls: ${reason}`, options);
+  }
+}
+
 /**
- * Throws, in the wording of Go's crypto/tls, if an input has no PEM data or the key does not match
+ * Throws KeyPairError if an input has no PEM data or the key does not match
  * the first certificate. OpenSSL itself accepts a pair of different key types and then fails every
  * handshake. Also throws if a certificate has a weak key, which OpenSSL refuses without naming it.
  */
@@ -23,7 +30,8 @@ export function loadKeyPair(certFile: Uint8Array, keyFile: Uint8Array): KeyPair 
       isIntact && standsAlone && /^(X509 )?CERTIFICATE$/.test(label),
   );
   const first = blocks.find(({ label }) => label === "CERTIFICATE");
-  if (first === undefined) throw new Error("tls: failed to find any PEM data in certificate input");
+  if (first === undefined)
+    throw new KeyPairError("failed to find any PEM data in certificate input");
   const leafPem = encodePem(first);
   const intermediatesPem = blocks
     .slice(blocks.indexOf(first) + 1)
@@ -32,11 +40,11 @@ export function loadKeyPair(certFile: Uint8Array, keyFile: Uint8Array): KeyPair 
   const key = parseKey(keyFile);
   const leaf = new (nodeCrypto().X509Certificate)(leafPem);
   if (leaf.publicKey.asymmetricKeyType !== key.asymmetricKeyType) {
-    throw new Error("tls: private key type does not match public key type");
+    throw new KeyPairError("private key type does not match public key type");
   }
-  if (!leaf.checkPrivateKey(key)) throw new Error("tls: private key does not match public key");
+  if (!leaf.checkPrivateKey(key)) throw new KeyPairError("private key does not match public key");
   const weakKey = firstWeakKey([leaf, ...authoritiesIn(intermediatesPem)]);
-  if (weakKey !== undefined) throw new Error(`tls: ${weakKey}`);
+  if (weakKey !== undefined) throw new KeyPairError(weakKey);
   return {
     cert: Buffer.from(leafPem + intermediatesPem),
     key: Buffer.from(key.export({ type: "pkcs8", format: "pem" })),
@@ -46,9 +54,9 @@ export function loadKeyPair(certFile: Uint8Array, keyFile: Uint8Array): KeyPair 
 /** Like Go, it tries every format, whichever one the block's label names. */
 function parseKey(file: Uint8Array): KeyObject {
   const block = privateKeyIn(file);
-  if (block === undefined) throw new Error("tls: failed to find any PEM data in key input");
+  if (block === undefined) throw new KeyPairError("failed to find any PEM data in key input");
   const problem = pemProblem(file, "key");
-  if (problem !== undefined) throw new Error(`tls: failed to parse private key: it ${problem}`);
+  if (problem !== undefined) throw new KeyPairError(`failed to parse private key: it ${problem}`);
   let cause: unknown;
   for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
     try {
@@ -57,5 +65,5 @@ function parseKey(file: Uint8Array): KeyObject {
       cause = error;
     }
   }
-  throw new Error("tls: failed to parse private key", { cause });
+  throw new KeyPairError("failed to parse private key", { cause });
 }

@@ -104,7 +104,7 @@ export class V2Client implements Disposable {
         return response;
       } catch (error) {
         if (!(error instanceof V2ClientError) || signal.aborted) throw error;
-        const isUnsent = error instanceof ConnectionError && !error.wasConnected;
+        const isUnsent = error instanceof ConnectionError && error.stage !== "request";
         if (request.atMostOnce && !isUnsent) throw error;
         errors.push(error);
       }

@@ -7,12 +7,12 @@ export class V2ClientError extends Error {
 /** The connection to an endpoint could not be opened, or broke. */
 export class ConnectionError extends V2ClientError {
   override readonly name = "ConnectionError";
-  /** False: the server cannot have received the request. */
-  readonly wasConnected: boolean;
+  /** What failed. Before the stage "request", the server cannot have received anything. */
+  readonly stage: "dial" | "handshake" | "request";
 
-  constructor(message: string, wasConnected: boolean) {
+  constructor(message: string, stage: ConnectionError["stage"]) {
     super(message);
-    this.wasConnected = wasConnected;
+    this.stage = stage;
   }
 }
 

@@ -2,6 +2,7 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { longestTimerMs } from "../../lib/longest-timer.ts";
 import { explainDial } from "../../lib/network/connection-failure.ts";
+import { DialFailure } from "../../rpc/client/index.ts";
 import { dialer, parseEndpoint, type TlsOptions } from "../tls.ts";
 import { ConnectionError, V2ClientError } from "./errors.ts";
 import { encodeFields, encodePath, type Fields } from "./url.ts";
@@ -67,7 +68,7 @@ export class Endpoint {
     this.#agent.createConnection = (_, done) => {
       dial.connect((outcome) => {
         if (!(outcome instanceof Error)) done?.(null, outcome);
-        else done?.(new ConnectionError(outcome.message, false), undefined as never);
+        else done?.(dialError(outcome), undefined as never);
       });
       return undefined;
     };
@@ -79,7 +80,7 @@ export class Endpoint {
     const outgoing = this.#start(request);
     const fail = (error: Error): void => {
       reject(
-        error instanceof V2ClientError ? error : new ConnectionError(explainDial(error), true),
+        error instanceof V2ClientError ? error : new ConnectionError(explainDial(error), "request"),
       );
       outgoing.destroy();
     };
@@ -150,4 +151,9 @@ export function jsonOf<T extends object>({ status, body }: V2Response): T {
   }
   if (typeof value !== "object" || value === null) throw invalidJson();
   return value as T;
+}
+
+function dialError(error: Error): ConnectionError {
+  const isUnreachable = error instanceof DialFailure && error.isUnreachable;
+  return new ConnectionError(error.message, isUnreachable ? "dial" : "handshake");
 }

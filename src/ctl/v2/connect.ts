@@ -90,7 +90,7 @@ async function sync(client: V2Client): Promise<void> {
     client.setEndpoints((await client.members()).flatMap((member) => member.clientURLs));
   } catch (error) {
     if (!(error instanceof V2ClientError)) throw error;
-    const isDial = (it: Error) => it instanceof ConnectionError && it.message.startsWith("dial ");
+    const isDial = (it: Error) => it instanceof ConnectionError && it.stage === "dial";
     if (error instanceof ClusterError && error.errors.every(isDial)) {
       throw withExitCode(error, v2ExitCode.badConnection);
     }

@@ -40,6 +40,13 @@ const notHttp2 =
 /** Connecting failed, so no request was sent. The message says why. */
 export class DialFailure extends Error {
   override readonly name = "DialFailure";
+  /** The name or the address gave no socket. False if a later stage failed, such as TLS. */
+  readonly isUnreachable: boolean;
+
+  constructor(message: string, { isUnreachable = false } = {}) {
+    super(message);
+    this.isUnreachable = isUnreachable;
+  }
 }
 
 /**
