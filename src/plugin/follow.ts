@@ -5,7 +5,6 @@ import { type KubeError, orUndefined, type Resource } from "../operator/runtime/
 import {
   type KubeObject,
   progressShare,
-  progressSuffix,
   progressText,
   type WorkProgress,
 } from "../operator/types/index.ts";
@@ -15,8 +14,8 @@ import type { CommandContext } from "./context.ts";
 import { durationText, hanging } from "./status/table.ts";
 
 const pollIntervalMs = 1000;
-/** Without a terminal there is no bar, and the progress is printed as a line this often. */
-const progressLineIntervalMs = 10_000;
+/** How often the status of one step with figures is printed again. A terminal has the bar meanwhile. */
+const statusIntervalMs = { plain: 10_000, terminal: 30_000 };
 const barWidth = 10;
 const clearLine = "\r\x1b[K";
 
@@ -51,8 +50,7 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
     }
     const progress = object.status?.progress;
     const lines = reporter.lines(object);
-    for (const line of lines.length > 0 ? [...lines, ...flagReminder(context)] : [])
-      output.line(line.replaceAll(progressSuffix(progress), ""));
+    if (lines.length > 0) output.status([...lines, ...flagReminder(context)], progress);
     if (object.status === undefined && clock.nowMs() - startedMs >= unobservedWarningMs)
       output.line(`the operator has not seen this ${resource.kind} yet; is it running?`);
     const end = reporter.end(object);
@@ -65,7 +63,7 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
       output.line(`${why}; the operator continues without this command. ${checkHint}`);
       return 1;
     }
-    output.progress(progress);
+    output.bar(progress);
     await pause(clock, pollIntervalMs, signal);
   }
 }
@@ -81,7 +79,7 @@ export class Output implements Disposable {
   readonly #startedMs: number;
   readonly #printed = new Set<string>();
   #hasBar = false;
-  #lastProgressLine: { readonly step: string; readonly atMs: number } | undefined;
+  #lastStatus: { readonly step: string; readonly atMs: number } | undefined;
 
   constructor(context: CommandContext) {
     this.#context = context;
@@ -98,25 +96,29 @@ export class Output implements Disposable {
     this.#write(`${`+${durationText(seconds)}`.padEnd(7)} ${hanging(printable(text), 8)}\n`);
   }
 
-  progress(progress: WorkProgress | undefined): void {
+  /**
+   * Prints the new lines of a status. The operator writes the figures of `progress` into its
+   * message, so each poll of a step with figures has a new line. Those are printed at intervals.
+   */
+  status(lines: readonly string[], progress: WorkProgress | undefined): void {
     const { isTerminal, clock } = this.#context;
+    const step = progress && progressShare(progress) !== undefined ? progress.step : undefined;
+    const last = this.#lastStatus;
+    const intervalMs = statusIntervalMs[isTerminal ? "terminal" : "plain"];
+    if (last && last.step === step && clock.nowMs() - last.atMs < intervalMs) return;
+    this.#lastStatus = step === undefined ? undefined : { step, atMs: clock.nowMs() };
+    for (const text of lines) this.line(text);
+  }
+
+  /** Draws nothing without a terminal, or for a step without figures. */
+  bar(progress: WorkProgress | undefined): void {
     this.#clearBar();
     const share = progress && progressShare(progress);
-    // Without a share there is only the step's name, which is not worth a line.
-    if (progress === undefined || share === undefined) return;
-    const { step } = progress;
-    if (isTerminal) {
-      const filled = "#".repeat(Math.floor(barWidth * share));
-      // The terminal cuts the line instead of wrapping it, so that it can be drawn again.
-      this.#write(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
-      this.#hasBar = true;
-      return;
-    }
-    const last = this.#lastProgressLine;
-    const isDue = last?.step !== step || clock.nowMs() - last.atMs >= progressLineIntervalMs;
-    if (!isDue) return;
-    this.#lastProgressLine = { step, atMs: clock.nowMs() };
-    this.line(progressText(progress));
+    if (!this.#context.isTerminal || progress === undefined || share === undefined) return;
+    const filled = "#".repeat(Math.floor(barWidth * share));
+    // The terminal cuts the line instead of wrapping it, so that it can be drawn again.
+    this.#write(`\x1b[?7l[${filled.padEnd(barWidth, "-")}] ${progressText(progress)}\x1b[?7h`);
+    this.#hasBar = true;
   }
 
   #clearBar(): void {

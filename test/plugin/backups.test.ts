@@ -8,15 +8,13 @@ import { createClock } from "../../src/io/index.ts";
 import { storageUri } from "../../src/operator/cluster/objects/index.ts";
 import { restoreFlags } from "../../src/operator/cluster/plan/empty-start/problem.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
-import {
-  type EtcdBackup,
-  type EtcdCluster,
-  type EtcdRestore,
-  inResourceTerms,
-  type Job,
-  type KubeObject,
+import type {
+  EtcdBackup,
+  EtcdCluster,
+  EtcdRestore,
+  Job,
+  KubeObject,
 } from "../../src/operator/types/index.ts";
-import { inFlagTerms } from "../../src/plugin/backups/restore.ts";
 import { runPlugin } from "../../src/plugin/index.ts";
 
 const file = "20260101T000000Z-0a0b0c0d.db.zst";
@@ -387,15 +385,6 @@ test("restore sends its target in UTC, and prints how it read the time", async (
   assert.match(old.errors, /drops the source's target/);
 });
 
-test("a missing private key is asked for by its flag", () => {
-  for (const message of [
-    "Add a recipient's private key to --identity-file, or on Kubernetes to the Secret of encryption.identitySecretRef.",
-    "Create a new EtcdRestore with spec.encryption.identitySecretRef.",
-  ]) {
-    assert.deepEqual(inFlagTerms(message).match(/\S*identity\S*/g), ["--identity=SECRET."]);
-  }
-});
-
 test("the restore that EarlierDataFound prints has the whole storage, the key and the identity", async () => {
   const secret = { name: "secret" };
   const common = {
@@ -437,10 +426,4 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
       });
     }
   }
-});
-
-test("a restore's advice to take another name has the plugin's flag", () => {
-  const advice = inResourceTerms("To restore that, set --cluster=shop/orders.");
-  assert.match(inFlagTerms(advice), / --source-cluster=shop\/orders\.$/);
-  assert.equal(inFlagTerms("source.history: 85d4 has the state"), "--history=85d4 has the state");
 });

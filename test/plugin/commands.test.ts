@@ -222,7 +222,7 @@ test("status, plan and users print the documented JSON", async () => {
   assert.equal((await quoin("status spare -o json")).code, 1);
   assert.deepEqual(await json("plan orders"), {
     ...orders,
-    state: "Waiting",
+    state: "Working",
     reason: "Updating",
     message: "waiting for a member",
     workLeft: [],

@@ -168,7 +168,7 @@ const backingUp: readonly PluginCommand[] = [
     use: "restore CLUSTER",
     short: "Create CLUSTER from a backup, or replace its data with --in-place",
     about:
-      "Give one of --schedule, --backup and --storage. If you give none and no --in-place, --storage defaults to $QUOIN_STORAGE.\nA --storage that ends in /KEY names one file, which may be a snapshot of etcd.",
+      "Give one of --schedule, --backup and --storage. If you give none and no --in-place, --storage defaults to $QUOIN_STORAGE.\nA --storage that ends in /KEY names one file, which may be a snapshot of etcd.\nThe operator's messages name the fields of an EtcdRestore. --identity sets encryption.identitySecretRef, --history sets source.history, --skip-safety-backup sets safetyBackup.skip, and --source-cluster sets source.location.cluster and sourceCluster.",
     examples: [
       [
         "Create a copy of orders as it was two days ago",

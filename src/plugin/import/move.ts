@@ -8,7 +8,6 @@ import {
   conditionOf,
   type EtcdCluster,
   isTrueForCurrentSpec,
-  progressSuffix,
   resources,
   runbookOf,
 } from "../../operator/types/index.ts";
@@ -103,9 +102,11 @@ async function poll(move: FollowedMove): Promise<number | undefined> {
   }
   move.latest = cluster;
   const { import: importStatus, progress } = cluster.status ?? {};
-  for (const text of [activityOf(cluster), ...problemLinesOf(cluster), ...flagReminder(context)])
-    output.line(text.replaceAll(progressSuffix(progress), ""));
-  output.progress(progress);
+  output.status(
+    [activityOf(cluster), ...problemLinesOf(cluster), ...flagReminder(context)],
+    progress,
+  );
+  output.bar(progress);
   if (!isObserved(cluster)) return undefined;
   const done =
     importStatus?.action &&

@@ -149,11 +149,19 @@ function nextStep(cluster: EtcdCluster): NextStep {
   ) {
     return { state: "Unobserved" };
   }
-  // Most reasons cover both steps and waits, and no field distinguishes them. So the message's first word
-  // decides. A wrong guess changes only the state that is shown.
-  const isWaiting =
-    hasReason(progressing, "AwaitingWindow", "AwaitingHandover", "WaitingForMembers") ||
-    /^waiting\b/.test(progressing.message);
+  // The other reasons cover steps too, and no field tells a step from a wait.
+  const isWaiting = hasReason(
+    progressing,
+    "AwaitingApproval",
+    "AwaitingConsent",
+    "AwaitingHandover",
+    "AwaitingImportAction",
+    "AwaitingTakeOver",
+    "AwaitingWindow",
+    "WaitingForCertificates",
+    "WaitingForMembers",
+    "WaitingForQuorum",
+  );
   const busy = isWaiting ? "Waiting" : "Working";
   const idle = hasReason(progressing, "Stable", "Hibernated", "Standby", "Closed")
     ? "AtRest"

@@ -168,9 +168,8 @@ async function waited(isTerminal: boolean): Promise<string> {
 
 test("--wait prints the figures every ten seconds, and each reason once", async () => {
   assert.deepEqual((await waited(false)).trimEnd().split("\n"), [
-    "+0s     the Job is running",
-    "+0s     upload: 20.0 MiB of 400.0 MiB, 5 %, about 30 s left",
-    "+10s    upload: 220.0 MiB of 400.0 MiB, 55 %, about 30 s left",
+    "+0s     the Job is running (upload: 20.0 MiB of 400.0 MiB, 5 %, about 30 s left)",
+    "+10s    the Job is running (upload: 220.0 MiB of 400.0 MiB, 55 %, about 30 s left)",
     "+15s    the Job's pod does not start",
     "        Cause: Evicted.",
   ]);
@@ -199,7 +198,7 @@ test("--wait draws a bar on a terminal, and leaves only the lines behind", async
   assert.ok(text.includes("[#####-----] upload: 220.0 MiB of 400.0 MiB"));
   const left = text.split("\n").map((line) => line.split("\r\x1b[K").at(-1));
   assert.deepEqual(left, [
-    "+0s     the Job is running",
+    "+0s     the Job is running (upload: 20.0 MiB of 400.0 MiB, 5 %, about 30 s left)",
     "+15s    the Job's pod does not start",
     "        Cause: Evicted.",
     "",
@@ -215,7 +214,12 @@ test("a replay's progress counts entries", () => {
   );
 });
 
-test("--wait prints no line for a step without figures", () => {
-  const stdout = (text: string) => assert.fail(text);
-  new Output({ clock: new ManualClock(), stdout } as never).progress({ step: "sweep" });
+test("--wait draws no bar for a step without figures, and holds back none of its lines", () => {
+  let text = "";
+  const stdout = (more: string) => (text += more);
+  const output = new Output({ clock: new ManualClock(), stdout, isTerminal: true } as never);
+  output.status(["one"], { step: "sweep" });
+  output.bar({ step: "sweep" });
+  output.status(["two"], { step: "sweep" });
+  assert.equal(text, "+0s     one\n+0s     two\n");
 });

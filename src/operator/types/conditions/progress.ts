@@ -52,6 +52,6 @@ export function estimateText(progress: WorkProgress | undefined): string {
   return `, about ${left} left`;
 }
 
-/** The form in which a message shows progress. The plugin takes it out again to draw a bar. */
+/** The form in which a message shows progress. */
 export const progressSuffix = (progress: WorkProgress | undefined): string =>
   progress === undefined ? "" : ` (${progressText(progress)})`;
