@@ -197,7 +197,7 @@ test(
     const role = { apiVersion: "quoin.dev/v1alpha1", kind: "EtcdRole", metadata, spec };
     await kubectl(["apply", "-f", "-"], JSON.stringify(role));
     const file = join(folder, "report.tar.gz");
-    assert.match(await quoin(`report open -o ${file}`), /^wrote /m);
+    assert.match(await quoin(`report open --file=${file}`), /^wrote /m);
     const names = await execute(["tar", "-tzf", file]);
     const logs = (await cluster.pods()).map(({ metadata }) => `logs/${metadata.name}.log`);
     const objects = ["pods", "events", "etcdroles"].map((kind) => `objects/${kind}.json`);
@@ -207,7 +207,7 @@ test(
     const text = gunzipSync(readFileSync(file)).toString();
     assert.match(text, /"name": "PASSWORD",\s+"value": "REDACTED"/);
     for (const secret of [password, "PRIVATE KEY"]) assert.ok(!text.includes(secret), secret);
-    await assert.rejects(quoin(`report open -o ${file}`), /choose another file/);
+    await assert.rejects(quoin(`report open --file=${file}`), /choose another file/);
     assert.match(await quoin("logs open --operator"), /applying Service open-member-0/);
   }),
 );

@@ -49,7 +49,7 @@ const programOf = (io: PluginIo): Program => ({
 });
 
 function commandOf(
-  { commands, earlierUse, readsOnly, ...command }: PluginCommand,
+  { commands, readsOnly, ...command }: PluginCommand,
   io: PluginIo,
   parent = "",
 ): Subcommand {
@@ -68,7 +68,7 @@ function commandOf(
       if (run === undefined) {
         throw new UsageError(`name a command, one of ${commands?.map(nameOf).join(", ")}`);
       }
-      const line = readLine(earlierUse ?? command.use, invocation, parent);
+      const line = readLine(command.use, invocation, parent);
       return withContext(line.flags, readsOnly ? "read" : "change", io, (context) =>
         run(line, context),
       );

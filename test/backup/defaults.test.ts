@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { parseOptions } from "../../rigs/storage/backup-options.ts";
-import type { JobOptions } from "../../src/backup/options.ts";
+import type { JobOptions, PullOptions } from "../../src/backup/options.ts";
 
 function parsed<Kind extends JobOptions["kind"]>(
   kind: Kind,
@@ -62,7 +62,7 @@ test("a mistyped URL does not become a folder, and its secrets are not shown", (
   refused("save", "/a /b", /remove "\/b"/);
 });
 
-test("save connects as etcdctl does, except with a command line of version 0.3", () => {
+test("save connects as etcdctl does, however the storage is named", () => {
   const env = { ETCDCTL_ENDPOINTS: "a:1,b:1", ETCDCTL_CACERT: "/ca", ETCDCTL_USER: "root:p:w" };
   assert.deepEqual(parsed("save", "/a").endpoints, ["127.0.0.1:2379"]);
   const { endpoints, tls, user, saveArgs } = parsed("archive", "/a", env);
@@ -71,7 +71,7 @@ test("save connects as etcdctl does, except with a command line of version 0.3",
   assert.deepEqual(parsed("save", saveArgs.join(" ")).tls, tls);
   assert.deepEqual(parsed("save", "/a --endpoints=c:1", env).tls, tls);
   const own = parsed("save", "--directory=/a --endpoints=c:1", env);
-  assert.deepEqual([own.endpoints, own.tls, own.user], [["c:1"], undefined, undefined]);
+  assert.deepEqual([own.endpoints, own.tls, own.user], [["c:1"], tls, user]);
 });
 
 test("durations take weeks, and an empty name gets no default", () => {
@@ -93,7 +93,8 @@ test("one member needs only its folder, and gets a new token and a bump", () => 
   const given = `--data-dir=/d ${three} --initial-cluster-token=t --name=b`;
   assert.deepEqual(parsed("restore", `/a ${given}`).peerUrls, ["http://b:1", "http://b:2"]);
   assert.equal(parsed("restore", `/a ${given}`).revisionBump, 1e9);
-  assert.equal(parsed("restore", `--directory=/a ${given}`).revisionBump, 0);
+  assert.equal(parsed("restore", `--directory=/a ${given}`).revisionBump, 1e9);
+  assert.equal((parseOptions(["pull", ...given.split(" ")], {}) as PullOptions).revisionBump, 1e9);
   assert.equal(parsed("restore", `/a ${given} --revision-bump=0`).revisionBump, 0);
   refused("restore", `/a --data-dir=/d ${three} --name=b`, /--initial-cluster-token/);
   refused("restore", `/a --data-dir=/d ${three} --initial-cluster-token=t`, /set --name/);

@@ -86,7 +86,7 @@ test("restore: a bump marks compacted; switches are taken with and without a val
     revisionBump: 1000,
     skipHashCheck: true,
   });
-  refused([...restore, "--mark-compacted"], /--bump-revision/);
+  refused([...restore, "--bump-revision=0", "--mark-compacted"], /--bump-revision/);
   refused([...restore, "--checksum=md5:1"], /--checksum/);
   refused([...restore, "--key=../../etc/passwd"], /key/);
   const off = parseOptions([...restore, "--skip-hash-check=false"], {});

@@ -176,18 +176,13 @@ test("a cluster with the name list is backed up", async () => {
   const objects = [cluster("list"), schedule("daily", { clusterRef: { name: "list" } })];
   assert.equal((await quoin("backup list", { objects })).request?.kind, "EtcdBackup");
   assert.equal((await quoin("backup list list", { objects })).text, "No backups.\n");
-  assert.match((await quoin("backup list --to=s3://b")).errors, /remove --to/);
-  for (const command of ["backup list --to=s3://c --name=n", "backup --storage=s3://c -- list"]) {
-    const made = (await quoin(command, { objects })).request as EtcdBackup;
-    assert.deepEqual(made.spec, {
-      clusterRef: { name: "list" },
-      destination: { s3: { bucket: "c" } },
-    });
-  }
-  for (const flag of ["--storage", "--from"]) {
-    const { text } = await quoin(`backup list ${flag}=s3://c`, { objects });
-    assert.equal(text, "No backups.\n");
-  }
+  assert.match((await quoin("backup list --name=n")).errors, /remove --name/);
+  const made = (await quoin("backup --storage=s3://c -- list", { objects })).request as EtcdBackup;
+  assert.deepEqual(made.spec, {
+    clusterRef: { name: "list" },
+    destination: { s3: { bucket: "c" } },
+  });
+  assert.equal((await quoin("backup list --storage=s3://c", { objects })).text, "No backups.\n");
 });
 
 test("QUOIN_STORAGE is used only by a command that has no other storage", async () => {
@@ -198,7 +193,7 @@ test("QUOIN_STORAGE is used only by a command that has no other storage", async 
     ["backup orders", alone, 0, true],
     ["backup orders", scheduled, 0, false],
     ["backup orders", [...scheduled, schedule("hourly")], 1, false],
-    ["backup orders --to=s3://b", alone, 0, false],
+    ["backup orders --storage=s3://b", alone, 0, false],
     ["backup list", alone, 0, true],
     ["backup list", scheduled, 0, false],
     ["restore copy --size=1Gi", scheduled, 0, true],
@@ -355,16 +350,12 @@ test("restore sends its target in UTC, and prints how it read the time", async (
   };
   assert.deepEqual((request as EtcdRestore).spec.source, source);
   assert.deepEqual(request?.metadata.annotations, { "quoin.dev/targeted": "true" });
-  for (const flags of ["--storage=s3://b --to=12", "--location=s3://b --to-revision=12"]) {
-    const { spec } = (await restore(flags)).request as EtcdRestore;
-    assert.deepEqual(spec.source, { location: { s3 }, targetRevision: 12 });
-  }
+  const { spec } = (await restore("--storage=s3://b --to=12")).request as EtcdRestore;
+  assert.deepEqual(spec.source, { location: { s3 }, targetRevision: 12 });
   assert.match((await restore("--schedule=daily --to=2d")).text, /2d ago/);
   for (const [flags, message] of [
     ["--schedule=daily --to=2999-01-01T00:00Z", /is in the future/],
     ["--schedule=daily --to=", /is not a time/],
-    ["--schedule=daily --to=10m --to-revision=1", /not both/],
-    ["--schedule=daily --to-revision=1e3", /whole number/],
     ["--schedule=daily --to=0", /whole number above 0/],
     ["--schedule=daily --history=", /set --history/],
     ["--backup=one --to=10m", /--schedule.*--storage.*--to\b/],

@@ -1,4 +1,4 @@
-// Tests the plugin's command line: help, examples, earlier names, JSON, versions and completion.
+// Tests the plugin's command line: help, examples, JSON, versions and completion.
 
 import assert from "node:assert/strict";
 import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
@@ -125,18 +125,30 @@ test("no command in a runbook is refused as a mistake", async () => {
   }
 });
 
-test("the help shows no earlier name", async () => {
-  for (const [command, earlier] of [
-    ["backup", /--to\b/],
-    ["backup list", /--from\b|--to\b|--wait/],
-    ["restore", /--location|--to-revision/],
-    ["import", /--to\b/],
-    ["report", /--output/],
-    ["promote", /MEMBER|leader/],
+test("a storage, a target and a report's file each have one flag", async () => {
+  for (const line of [
+    "backup orders --to=s3://b",
+    "backup list --from=s3://b",
+    "restore copy --location=s3://b",
+    "restore copy --to-revision=1",
+    "import orders --to=s3://b",
+    "report orders --output=file",
+    "report orders -o file",
+  ]) {
+    const { code, errors, written } = await quoin(line);
+    assert.deepEqual([code, written], [2, undefined], line);
+    assert.match(errors, /unknown (shorthand )?flag/, line);
+  }
+});
+
+test("the help shows no hidden flag", async () => {
+  for (const [command, hidden] of [
+    ["backup list", /--wait/],
+    ["import", /--wait/],
   ] as const) {
     const { code, text } = await quoin(`-n shop help ${command}`);
     assert.match(text, new RegExp(`Usage:\n  kubectl quoin ${command} `));
-    assert.deepEqual([code, earlier.exec(text)], [0, null], command);
+    assert.deepEqual([code, hidden.exec(text)], [0, null], command);
   }
 });
 
@@ -182,11 +194,14 @@ test("flags may come before the command, and durations take days", async () => {
   assert.deepEqual(written, { spec: { hibernation: { enabled: true } } });
 });
 
-test("move-leader never starts a standby, and promote still moves a leader", async () => {
-  for (const command of ["move-leader", "promote"]) {
-    const { written } = await quoin(`${command} orders orders-b2c4d`);
-    assert.match(JSON.stringify(written), /^{"spec":{"leaderChange":{"member":"orders-b2c4d"/);
-  }
+test("move-leader never starts a standby, and promote never moves a leader", async () => {
+  const { written } = await quoin("move-leader orders orders-b2c4d");
+  assert.match(JSON.stringify(written), /^{"spec":{"leaderChange":{"member":"orders-b2c4d"/);
+  const serving = await quoin("promote orders");
+  assert.deepEqual([serving.code, serving.written], [1, undefined]);
+  assert.match(serving.errors, /no standby.*kubectl quoin -n shop move-leader orders/);
+  const withMember = await quoin("promote orders orders-b2c4d");
+  assert.deepEqual([withMember.code, withMember.written], [2, undefined]);
   const refused = await quoin("move-leader spare");
   assert.deepEqual([refused.code, refused.written], [1, undefined]);
   assert.match(refused.errors, /spare is a standby/);

@@ -33,8 +33,6 @@ import type { CommandLine } from "./line.ts";
 export interface PluginCommand {
   /** The name and the arguments. Parsing and completion read it too. */
   readonly use: string;
-  /** A wider usage, which still works and which the help does not show. */
-  readonly earlierUse?: string;
   readonly short: string;
   readonly about?: string;
   /** Without the words `kubectl quoin`. */
@@ -362,8 +360,8 @@ const operating: readonly PluginCommand[] = [
   },
   {
     use: "promote CLUSTER",
-    earlierUse: "promote CLUSTER [MEMBER]",
     short: "Start a standby's members, once its source's archive has stopped growing",
+    about: "To change the leader of a cluster that has members, use move-leader.",
     examples: [
       ["Promote a standby after its source has stopped", "promote spare --wait"],
       ["Promote it although its source may still run", "promote spare --force --wait"],

@@ -133,7 +133,7 @@ test("kubectl quoin restart, promote, approve and hibernate patch the spec or re
   assert.match(await refusal("approve plugin"), /^1 .*no change.* plugin /);
 
   const member = (await getCluster("plugin")).status?.members?.[0]?.name;
-  assert.equal((await specAfter(`promote plugin ${member}`)).leaderChange?.member, member);
+  assert.equal((await specAfter(`move-leader plugin ${member}`)).leaderChange?.member, member);
   assert.equal((await specAfter(`restart plugin ${member}`)).restart?.member, member);
   assert.deepEqual(Object.keys((await specAfter("restart plugin")).restart ?? {}), ["requestedAt"]);
   assert.match(await refusal("hibernate on plugin --schedule=nightly"), /^1 .*it has: none/);
@@ -237,7 +237,7 @@ test("kubectl quoin report has the Jobs and the archiver that back the cluster u
   }
   await using folder = await mkdtempDisposable(`${tmpdir()}/quoin-report-`);
   const file = `${folder.path}/report.tar.gz`;
-  assert.equal((await quoin(`report plugin --no-logs --output=${file}`)).errors, "");
+  assert.equal((await quoin(`report plugin --no-logs --file=${file}`)).errors, "");
   const text = gunzipSync(await readFile(file)).toString();
   for (const what of ["saves", "archives"]) {
     const found = ["plugin", "another"].map((cluster) => text.includes(`${what}-${cluster}`));
@@ -251,11 +251,11 @@ test("kubectl quoin backup makes what was asked for, and asks where it cannot kn
   const lost = await quoin("backup plugin");
   assert.equal(lost.code, 1);
   assert.match(lost.errors, /no destination.* plugin .*--storage=/);
-  assert.match((await quoin("backup nobody --to=pvc://a")).errors, /"nobody" not found/);
-  assert.match((await quoin("backup plugin --to=/tmp")).errors, /set --storage to .*s3:\/\/BUCKET/);
+  assert.match((await quoin("backup nobody --storage=pvc://a")).errors, /"nobody" not found/);
+  assert.match((await quoin("backup plugin --storage=/tmp")).errors, /set --storage to .*s3:\/\/BUCKET/);
 
   const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
-  const byHand = `backup plugin --to=s3://bucket/a/b --name=hand --verify=None ${flags}`;
+  const byHand = `backup plugin --storage=s3://bucket/a/b --name=hand --verify=None ${flags}`;
   assert.match((await quoin(byHand)).errors, /no Secret keys .*default/);
   await createStorage();
   const to = await quoin(byHand);
@@ -312,13 +312,13 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
   assert.equal(exists.code, 1);
   assert.match(exists.errors, /EtcdCluster plugin exists: .* add --in-place/);
   assert.match((await quoin("restore twin")).errors, /one of --backup, --schedule and --storage/);
-  const alone = await quoin("restore twin --location=pvc://c/etcd.db");
+  const alone = await quoin("restore twin --storage=pvc://c/etcd.db");
   assert.match(alone.errors, /--like=CLUSTER, or --size=8Gi/);
   for (const [typo, message] of [
     ["twin --backup=none", /no EtcdBackup none .*default.* failed, hand/],
     ["plugin --backup=none --in-place", /no EtcdBackup none/],
     ["plugin --schedule=weekly --in-place", /no EtcdBackupSchedule weekly .* hourly, nightly/],
-    ["twin --location=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
+    ["twin --storage=pvc://d/a.db --size=1Gi", /no PersistentVolumeClaim d in/],
   ] as const) {
     assert.match((await quoin(`restore ${typo}`)).errors, message);
   }
@@ -329,7 +329,7 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
   assert.deepEqual(fresh.spec.source, { backupRef: { name: "waited" } });
   assert.deepEqual(fresh.spec.clusterSpec, { replicas: 1, storage: { size: "1Gi" } });
   assert.equal(
-    (await quoin("restore other --location=pvc://c/a/b.db --size=1Gi --name=r2")).code,
+    (await quoin("restore other --storage=pvc://c/a/b.db --size=1Gi --name=r2")).code,
     0,
   );
   const file = await api.get<EtcdRestore>(resources.etcdRestores, "default", "r2");

@@ -119,7 +119,7 @@ test("a target reaches the seed Job as a point, in a new cluster and in place", 
   );
   assert.deepEqual([pinned.length, seeds.size], [2, 2]);
   const { code, text } = await quoin(
-    "restore past --in-place --location=s3://backups --to-revision=1 --name=gone --wait",
+    "restore past --in-place --storage=s3://backups --to=1 --name=gone --wait",
   );
   assert.deepEqual([code, /SafetyBackup/.test(text)], [1, false]);
   assert.match(text, /Failed: TargetUnavailable: .*Nothing was changed/s);
@@ -150,7 +150,7 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   assert.equal(condition(await getCluster("spare"), "Available"), "False Standby");
   assert.match((await quoin("status spare")).text, /STANDBY of prod\/db: Starting/);
   assert.match((await quoin("hibernate on spare")).text, /is a standby/);
-  const inPlace = "restore spare --in-place --location=s3://backups/a.db --name=over --wait";
+  const inPlace = "restore spare --in-place --storage=s3://backups/a.db --name=over --wait";
   assert.match((await quoin(inPlace)).text, /Rejected: .*spare is a standby/);
 
   const asked = await quoin("promote spare");
@@ -165,6 +165,6 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   assert.deepEqual([code, status?.standby, status?.ancestors], [0, undefined, ["old"]]);
   const volumes = await owned(resources.volumes, "spare");
   assert.ok(volumes.some((it) => it.metadata.uid === volume?.metadata.uid));
-  assert.match((await quoin("promote spare --force")).text, /remove --force/);
+  assert.match((await quoin("promote spare --force")).text, /is no standby/);
   await api.delete(resources.etcdClusters, "default", "spare");
 });

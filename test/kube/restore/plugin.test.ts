@@ -13,7 +13,7 @@ test("kubectl quoin backup list shows its Job's failure, and removes the Job", {
   skip,
 }, async () => {
   endings.set("list-job", () => fails("BucketMissing"));
-  const { code, text } = await quoin("backup list --from=s3://b --image=quoin:1 --timeout=1m");
+  const { code, text } = await quoin("backup list --storage=s3://b --image=quoin:1 --timeout=1m");
   assert.deepEqual([code, text], [1, "kubectl quoin: BucketMissing: it was BucketMissing\n"]);
   const labelSelector = "quoin.dev/component=list-job";
   assert.deepEqual((await api.list(resources.jobs, { labelSelector })).items, []);
@@ -27,7 +27,7 @@ test("--wait shows a wrong key, and a second restore corrects it", { skip }, asy
       : { exitCode: 0, message: "" },
   );
   const restore =
-    "restore orders --size=1Gi --replicas=1 --wait --timeout=2m --location=s3://backups";
+    "restore orders --size=1Gi --replicas=1 --wait --timeout=2m --storage=s3://backups";
   const failure = /ArtifactMissing.*kubectl quoin backup list/s;
   assert.match((await quoin(`${restore}/wrong.db --name=guess`, failure)).text, failure);
   const { code, text } = await quoin(`${restore.replace("1Gi", "2Gi")}/right.db`);

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOptions } from "../../../rigs/storage/backup-options.ts";
+import type { SaveOptions } from "../../../src/backup/options.ts";
 import { buildSaveJob } from "../../../src/operator/backup/objects/jobs.ts";
 import {
   buildInspectJob,
@@ -127,6 +129,38 @@ test("the storage credentials win over the user's envFrom", () => {
     const sources = containers[0]?.envFrom?.map((it) => it.secretRef?.name);
     assert.deepEqual(sources, ["proxy", "storage"]);
   }
+});
+
+test("etcdctl's variables do not change how a Job connects", () => {
+  const env = [
+    { name: "ETCDCTL_ENDPOINTS", value: "elsewhere:2379" },
+    { name: "ETCDCTL_CACERT", value: "/other/ca.crt" },
+    { name: "ETCDCTL_USER", value: "other:password" },
+  ];
+  const inSecret = { ETCDCTL_CERT: "/other/tls.crt", ETCDCTL_KEY: "/other/tls.key" };
+  const tls = { client: "Disabled", peer: "Disabled" } as const;
+  const status = { tls, members: [{ name: "a-x" }] } as EtcdClusterStatus;
+  const { member, save } = pods({ pod: { env }, job: { env } }, {}, status);
+  const { cluster } = new World("a", { ...base, pod: { env } });
+  const source = {
+    kind: "pull",
+    endpoints: ["http://old:2379"],
+    bump: 0,
+    secret: undefined,
+    hasCertificate: false,
+  } as const;
+  const order = { member: "a-x", token: "t", claim: "data-a-x", source };
+  const pull = buildSeedJob({ ...cluster, status }, order, "q").spec!.template.spec!;
+  for (const { containers } of [save, pull]) {
+    const { args = [], env: given = [], envFrom } = containers[0]!;
+    // Kubernetes lets `env` win over `envFrom`.
+    const own = Object.fromEntries(given.map(({ name, value = "" }) => [name, value]));
+    const variables = { ...(envFrom && inSecret), ...own };
+    const options = parseOptions(args.slice(1), variables) as SaveOptions;
+    assert.match(`${options.endpoints}`, /^http:..(a-x|old)/);
+    assert.deepEqual([options.tls, options.user], [undefined, undefined]);
+  }
+  assert.deepEqual(member.containers[0]?.env?.slice(-3), env);
 });
 
 test("probe timings and the grace period replace single defaults of members", () => {

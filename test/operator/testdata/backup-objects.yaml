@@ -201,7 +201,7 @@ metadata:
     quoin.dev/backup-of: demo
     quoin.dev/backup-schedule: nightly
   annotations:
-    quoin.dev/digest: 57bc7182aeef2cdf
+    quoin.dev/digest: 6a4746b3504ee0a1
   ownerReferences:
     - apiVersion: quoin.dev/v1alpha1
       kind: EtcdBackupSchedule
@@ -304,6 +304,10 @@ spec:
                   valueFrom:
                     fieldRef:
                       fieldPath: metadata.labels['batch.kubernetes.io/job-name']
+                - name: ETCDCTL_CACERT
+                - name: ETCDCTL_CERT
+                - name: ETCDCTL_KEY
+                - name: ETCDCTL_USER
               envFrom:
                 - secretRef:
                     name: keys

@@ -123,7 +123,7 @@ test("flags are read from arguments and from a script, and what stays unknown is
     ["sh", "-ec", script],
   ]) {
     const shop = new FakeNamespace(oldEtcd({ command: words, env: variables({ PORT: "4001" }) }));
-    const { errors, spec } = await shop.run(`${command} --size=5Gi --to=s3://bucket`);
+    const { errors, spec } = await shop.run(`${command} --size=5Gi --storage=s3://bucket`);
     assert.equal(spec().bootstrap.import.endpoints[2], "http://db-2.db-headless.shop.svc:4001");
     assert.deepEqual(spec().etcdOptions, {
       autoCompactionMode: "periodic",
@@ -144,7 +144,7 @@ test("bad flags are refused", async () => {
     "--size=big",
     "--replicas=1",
     "--abort --apply",
-    "--skip-backup --to=pvc://a",
+    "--skip-backup --storage=pvc://a",
   ]) {
     assert.equal((await shop.run(`${command} ${flags}`)).code, 2, flags);
   }

@@ -77,7 +77,7 @@ test("every acknowledged write is archived in order, while members and the archi
       `--data-dir=${copy.dataDir}`,
     ],
     ...["--name=m1", `--initial-cluster=m1=${copy.peerUrl}`, "--initial-cluster-token=t"],
-    `--initial-advertise-peer-urls=${copy.peerUrl}`,
+    ...[`--initial-advertise-peer-urls=${copy.peerUrl}`, "--bump-revision=0"],
   );
   assert.equal(restored.code, 0, restored.log);
   copy.start();

@@ -99,6 +99,9 @@ export const folderStorage = ({ directory }: ArchivedCluster): JobStorage => ({
   env: {},
 });
 
+/** A bump would compact the revisions that the tests compare. A later flag replaces this one. */
+const noBump = "--revision-bump=0";
+
 /** The first member of a new cluster, and the flags that create its data. */
 export async function newSeed(cluster: ArchivedCluster, storage = folderStorage(cluster)) {
   const member = (
@@ -120,7 +123,7 @@ export async function newSeed(cluster: ArchivedCluster, storage = folderStorage(
   const assertHas = async (wanted: ClusterState): Promise<void> =>
     assert.deepEqual(await stateAt(wanted.revision), wanted);
   const restore = (...more: string[]): Promise<EndedJob> =>
-    startJobWith(storage.env, "restore", ...flags, ...more).ended;
+    startJobWith(storage.env, "restore", ...flags, noBump, ...more).ended;
   return { member, flags, stateAt, assertHas, restore };
 }
 
@@ -149,7 +152,7 @@ export class Standby implements AsyncDisposable {
     entry?: string,
   ) {
     this.#file = join(cluster.folder, "promote");
-    const own = ["--cluster=ns/c", "--interval=1s", `--promote-file=${this.#file}`];
+    const own = ["--cluster=ns/c", "--interval=1s", `--promote-file=${this.#file}`, noBump];
     this.job = startJobOf(entry, env, "standby", ...own, ...flags);
     this.job.child.stderr?.on("data", (text: string) => {
       this.log += text;

@@ -57,7 +57,7 @@ const restore = (storage: string, volume: string, ...more: string[]): Promise<En
       "--initial-cluster=m=http://127.0.0.1:1",
       "--initial-advertise-peer-urls=http://127.0.0.1:1",
     ],
-    ...["--initial-cluster-token=t", ...more],
+    ...["--initial-cluster-token=t", "--bump-revision=0", ...more],
   );
 
 async function succeeded(job: Promise<EndedJob>): Promise<Required<JobReport>> {

@@ -134,7 +134,7 @@ async function backUpAndRestore(source: Member, folder: string): Promise<void> {
   const restored = await runJob(
     ...["restore", `--directory=${directory}`, `--key=${key}`, `--data-dir=${member.dataDir}`],
     ...["--name=m1", `--initial-cluster=m1=${member.peerUrl}`, "--initial-cluster-token=new"],
-    `--initial-advertise-peer-urls=${member.peerUrl}`,
+    ...[`--initial-advertise-peer-urls=${member.peerUrl}`, "--bump-revision=0"],
   );
   assert.equal(restored.code, 0, restored.log);
   member.start();

@@ -62,7 +62,7 @@ export function withVolumeJobExtras(
   const volumes = memberTlsMounts(cluster).volumes.filter((volume) =>
     mounts.some((mount) => mount.name === volume.name),
   );
-  return withLayers(pod, [{ volumes }, member, ...jobs]);
+  return withoutEtcdctlLogin(withLayers(pod, [{ volumes }, member, ...jobs]));
 }
 
 /**
@@ -76,7 +76,27 @@ export function withBackupJobExtras(
 ): V1PodSpec {
   const { securityContext, containerSecurityContext } = cluster?.spec.pod ?? {};
   const security = defined({ securityContext, containerSecurityContext });
-  return withLayers(pod, [security, cluster?.spec.job, own]);
+  return withoutEtcdctlLogin(withLayers(pod, [security, cluster?.spec.job, own]));
+}
+
+/** `quoin backup` takes these in place of a flag or a user that it is not given. */
+const etcdctlLogin = ["ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDCTL_USER"];
+
+/**
+ * Empties etcdctl's variables in a Job that dials members, because the operator chooses how it
+ * connects. A user may have set them for `kubectl exec`, and any Secret in `envFrom` may have them.
+ * The endpoints are always a flag, which wins over its variable.
+ */
+function withoutEtcdctlLogin(pod: V1PodSpec): V1PodSpec {
+  const containers = pod.containers.map((container) => {
+    const { args = [], env = [], envFrom = [] } = container;
+    const dials = args.some((arg) => arg.startsWith("--endpoints="));
+    const mayBeSet = envFrom.length > 0 || env.some(({ name }) => etcdctlLogin.includes(name));
+    if (!dials || !mayBeSet) return container;
+    const others = env.filter(({ name }) => !etcdctlLogin.includes(name));
+    return { ...container, env: [...others, ...etcdctlLogin.map((name) => ({ name }))] };
+  });
+  return { ...pod, containers };
 }
 
 /** Later layers win. Without settings the result equals `pod`, also in the order of its keys. */
