@@ -783,7 +783,7 @@ spec:
                   description: >-
                     Makes this cluster one of two that share an archive. One serves, and the other is its standby. Both get the same value.
                     A new cluster takes its role and its data from the storage of its schedule, and from bootstrap only if nothing is stored.
-                    Beside this field, a new handover and standby.takeOver have no effect. handover.reopen, standby.promote and standby.replaces count as consents.
+                    Beside this field, handover and the fields of bootstrap.restore.standby start nothing. Use primary and consent.
                   type: object
                   required: [sides, primary]
                   x-kubernetes-validations:

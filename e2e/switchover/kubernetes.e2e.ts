@@ -1,5 +1,5 @@
 // A real kube-apiserver keeps its data behind one address, and goes through switchovers without a restart.
-// On the way, the plugin gives the two clusters spec.pair.
+// On the way, the two clusters become a pair.
 
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
@@ -39,9 +39,10 @@ test(
     };
 
     await moreWrites();
-    t.diagnostic(await sites.switchOverWithoutPair());
+    t.diagnostic(await sites.switchOver());
+    await sites.convertToPair();
     await moreWrites();
-    for (const _ of ["adds spec.pair beside the earlier fields", "changes its primary"]) {
+    for (const _ of ["back", "and there again"]) {
       t.diagnostic(await sites.switchOver());
       const { serving, standby } = sites;
       for (const side of [serving, standby]) {

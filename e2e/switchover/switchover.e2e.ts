@@ -1,5 +1,5 @@
 // Two namespaces take turns at serving one address: by switchovers, after a forced promotion, and by reopening.
-// They never get spec.pair. kubernetes.e2e.ts lets the plugin add it.
+// They never get spec.pair. kubernetes.e2e.ts adds it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,7 +41,7 @@ test(
     watching.catch(() => {});
 
     for (const next of [west, east, west]) {
-      t.diagnostic((await sites.switchOverUnderLoad(() => sites.switchOverWithoutPair())).text);
+      t.diagnostic((await sites.switchOverUnderLoad()).text);
       assert.equal(sites.serving, next);
       assert.ok((await client.lease.keepAliveOnce(lease)).ttl > 0);
       const { kvs } = await client.kv.get("held", { revision: first });

@@ -150,24 +150,27 @@ export class TwoSites implements AsyncDisposable {
     return text;
   }
 
-  /** Uses spec.handover and its like, because neither of these two runs adds spec.pair. */
-  async switchOverWithoutPair(): Promise<string> {
-    const { serving: from, standby: to } = this;
-    const closing = await this.switchOver("--keep-closed");
-    const flags = [`--to=${pathOf(to)}`, `--timeout=${patienceSeconds}s`, "--apply"];
-    const text = closing + (await plugin(from, "switchover", from.name, ...flags));
-    assert.equal((await from.get()).spec.pair, undefined, text);
-    return text;
+  /** Adds spec.pair to both clusters, beside the fields that they have. */
+  async convertToPair(): Promise<void> {
+    const sides = [this.serving, this.standby];
+    const pair = { sides: sides.map(pathOf), primary: pathOf(this.serving) };
+    const selector = "--selector=quoin.dev/component=seed-job";
+    const jobs = () => this.standby.kubectl("get", "jobs", selector, "-o=jsonpath={..uid}");
+    await this.isReady();
+    const before = await jobs();
+    for (const side of sides) await side.patch({ pair });
+    // The standby gets a new Job. Until then, its status is that of the old one.
+    const isReplaced = async () => !["", before].includes(await jobs());
+    await untilLasting("the standby's new Job", isReplaced, patienceSeconds);
+    await this.serving.statusReaches("an epoch", (it) => it.turn?.number !== undefined);
   }
 
   /** Then checks the acknowledged writes of this and of every earlier switchover. */
-  async switchOverUnderLoad(
-    run = (): Promise<string> => this.switchOver(),
-  ): Promise<{ text: string; pauseMs: number }> {
+  async switchOverUnderLoad(): Promise<{ text: string; pauseMs: number }> {
     await using writers = new Writers(this.access, `load-${this.#loads.length}/`);
     this.#loads.push(writers);
     await writers.progress(200, patienceSeconds);
-    const printed = await run();
+    const printed = await this.switchOver();
     await writers.progress(200, patienceSeconds);
     const text = printed + (await writers.stop());
     await this.assertNothingLost();

@@ -30,6 +30,7 @@ await using sites = new TwoSites(new TestCluster(east, "orders"), new TestCluste
 try {
   const { location, spec } = await storeSnapshot(s3, values);
   await sites.start(s3, { replicas: 3, ...spec }, { restore: { source: { location } } });
+  await sites.convertToPair();
   const pauses: string[] = [];
   for (let round = 1; round <= Number(values.rounds); round++) {
     const { text, pauseMs } = await sites.switchOverUnderLoad();

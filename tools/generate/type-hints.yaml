@@ -190,7 +190,7 @@ fields:
   status.awaitingApproval: {note: It is the digest of the pod template.}
   status.hibernation: {name: HibernationStatus, required: [phase, since]}
   status.pair: {name: PairStatus}
-  pair.heedsPromote: {note: The operator obeys bootstrap.restore.standby.promote only if this is set.}
+  pair.heedsPromote: {note: The operator reports bootstrap.restore.standby.promote only if this is set.}
   pair.yields: {note: It will follow the other side.}
   pair.lastTurn: {note: The lookup Job that decided `start` has read it.}
   pair.scope, turn.scope: {note: "`epochScope` builds the value."}

@@ -30,6 +30,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/core/mvcc/{in-turns,key-tree,key-tree.oracle,watch-catch-up}.test.ts", "ci"],
   ["test/operator/{auth/plan,conditions,convergence,import/move}.test.ts", "ci"],
   ["test/operator/{life,recovery/recovery,rollout,status/problems}.test.ts", "ci"],
+  ["test/operator/pair/upgrade.test.ts", "ci"],
   ["test/operator/tls/{certificates,switch,waits}.test.ts", "ci"],
   ["test/operator/{health,retire,sizes,switchover,waits}/**", "ci"],
   ["test/{plugin,server/boot,server/snapshots}/**", "ci"],

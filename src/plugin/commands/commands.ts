@@ -373,7 +373,7 @@ const operating: readonly PluginCommand[] = [
     use: "switchover CLUSTER",
     short: "Let a standby take over without losing a write; without --apply, only check",
     about:
-      "CLUSTER closes, the standby starts, and CLUSTER becomes its standby. You move the clients when the command says so. If it is interrupted, run it again.\nIt sets spec.pair.primary on both sides, and adds spec.pair if both can use it.\nAfter a forced promotion, it makes the old source CLUSTER a standby of the promoted cluster.",
+      "CLUSTER closes, the standby starts, and CLUSTER becomes its standby. You move the clients when the command says so. If it is interrupted, run it again.\nIn a pair, it sets spec.pair.primary on both sides.\nAfter a forced promotion, it makes the old source CLUSTER a standby of the promoted cluster.",
     examples: [
       ["Check, and print the fields that would be set", "switchover orders --to=dr/spare"],
       [

@@ -148,9 +148,6 @@ export const refusalOfStandby = ({ title }: SwitchSide): Refusal =>
     `${title} is a standby itself: name the cluster that serves, and its standby with --to`,
   );
 
-export const refusalOfPromote = ({ title }: SwitchSide): Refusal =>
-  new Refusal(`remove standby.promote from ${title}: a promotion can lose writes`);
-
 export const awaitsHandover = (cluster: EtcdCluster): boolean =>
   isObserved(cluster) && cluster.status?.standby?.state === "AwaitingHandover";
 
@@ -180,7 +177,9 @@ function stageOfHandover(sides: SwitchSides, id: string): SwitchStage {
       `${from.title} is in handover ${present?.id} to ${present?.standby}. Complete that, or end it: ${commandFor(from)} switchover ${from.name} --reopen`,
     );
   }
-  if (promote !== undefined) throw refusalOfPromote(to);
+  if (promote !== undefined) {
+    throw new Refusal(`remove standby.promote from ${to.title}: a promotion can lose writes`);
+  }
   if (takeOver !== id) return "ARM";
   if (spec.handover?.id === id || isClosed(from.cluster)) return "handingOver";
   return awaitsHandover(to.cluster) ? "HAND_OVER" : "arming";

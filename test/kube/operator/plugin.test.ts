@@ -252,7 +252,10 @@ test("kubectl quoin backup makes what was asked for, and asks where it cannot kn
   assert.equal(lost.code, 1);
   assert.match(lost.errors, /no destination.* plugin .*--storage=/);
   assert.match((await quoin("backup nobody --storage=pvc://a")).errors, /"nobody" not found/);
-  assert.match((await quoin("backup plugin --storage=/tmp")).errors, /set --storage to .*s3:\/\/BUCKET/);
+  assert.match(
+    (await quoin("backup plugin --storage=/tmp")).errors,
+    /set --storage to .*s3:\/\/BUCKET/,
+  );
 
   const flags = "--s3-endpoint=http://s3:7070 --s3-credentials=keys --s3-force-path-style";
   const byHand = `backup plugin --storage=s3://bucket/a/b --name=hand --verify=None ${flags}`;

@@ -85,20 +85,19 @@ async function appliesAfterDrill(): Promise<void> {
   }
 }
 
-async function takesPromoteAfterConversion(): Promise<void> {
+async function takesManifestAfterPatch(): Promise<void> {
   const patch = (spec: object) => api.patch(resources.etcdClusters, "shop", "orders", { spec });
   await patch({ pair: null });
   const sides = { from: await sideIn("shop"), to: await sideIn("dr") };
   for (const change of await byPair.HAND_OVER(sides)) await sendChecked(change);
   await applyToBoth(manifest);
-  await patch({ bootstrap: { restore: { standby: { promote: "Force" } } } });
-  const { restore } = (await sideIn("shop")).cluster.spec.bootstrap ?? {};
-  assert.equal(restore?.source.location?.cluster, "dr/orders");
+  const { pair } = (await sideIn("shop")).cluster.spec;
+  assert.deepEqual(pair, { sides: ["shop/orders", "dr/orders"], primary: "shop/orders" });
   await kubectl("delete", "namespace", "shop", "dr", "--wait=false");
 }
 
 register({
   "the manual's pair has the same users, certificates and keys on both sides": sharesSecrets,
   "after a drill, the manifest and its next edit apply without a conflict": appliesAfterDrill,
-  "a converted source takes the manifest, and a runbook's promote": takesPromoteAfterConversion,
+  "a source that has got spec.pair from the plugin takes the manifest": takesManifestAfterPatch,
 });

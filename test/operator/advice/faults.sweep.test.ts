@@ -17,6 +17,16 @@ test("the status leads out of two faults during an operation", async () => {
   for (let seed = 1; seed <= 200; seed++) await playSeed(seed);
 });
 
+test("the status leads out of a field of single steps in any phase of a pair's switchover", async () => {
+  for (let phase = 0, goesOn = true; goesOn; phase++)
+    for (const side of ["ns/a", "ns/b"] as const)
+      await play(`phase ${phase}, ${side}`, "switching over", async (trial) => {
+        for (let left = phase; left > 0; left--) goesOn = await trial.nextPhase();
+        trial.setStepField(side);
+        await trial.followAdvice();
+      });
+});
+
 test("a change that blocks a recovery is taken back, also during a switch of TLS", () =>
   playSeed(1700000695));
 

@@ -13,6 +13,7 @@ import { type Side, sides } from "../pair/bucket.ts";
 import { loseQuorum, recover, restoreInPlace } from "../pair/disasters.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { type PairSite, podObstacles } from "../pair/pair-site.ts";
+import { emergencyField } from "../pair/step-fields.ts";
 import type { Pick } from "../platform/events.ts";
 import { harm } from "../recovery/losses.ts";
 import { type Offer, User } from "./user.ts";
@@ -149,6 +150,12 @@ export class Trial {
     for (let left = phases; left > 0; left--) await this.nextPhase();
     this.#apply({ pair: inGit });
     this.pair.bucket.isDown = false;
+  }
+
+  /** The user follows a runbook for clusters without spec.pair. */
+  setStepField(side: Side): void {
+    const site = this.pair.site(side);
+    if (site.cluster.spec.pair) this.pair.apply(side, emergencyField(site));
   }
 
   revert(): void {
@@ -309,6 +316,7 @@ export function playSeed(seed: number): Promise<void> {
       trial.inject(pick(Object.keys(faults)), pick(trial.sides));
     }
     if (random.below(4) === 0) await trial.promoteBeforeSync(random.below(8));
+    if (seed % 4 === 0) for (const side of trial.sides) trial.setStepField(side);
     // Each side may take the pair back from the other, so a user who always does that never ends.
     let returnsLeft = 2;
     const isReturn = ({ remedy }: Offer): boolean => remedyText(remedy).includes("reopen-lost-");

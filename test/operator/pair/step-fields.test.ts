@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { consentFor, type EtcdClusterSpec } from "../../../src/operator/types/index.ts";
 import { standbySpec } from "../switchover/site.ts";
-import { sides } from "./bucket.ts";
+import { type Side, sides } from "./bucket.ts";
 import { manifest, Pair } from "./pair.ts";
 
 const [a, b] = sides;
@@ -27,12 +27,22 @@ async function keptClosed(): Promise<Pair> {
 
 const replacing = (pair: Pair) => standbySpec({ replaces: pair.site(a).present.clusterId });
 
-test("keepClosed holds the old source until it is removed, or replaces is set", async () => {
-  for (const release of [() => manifest(b), replacing]) {
-    const pair = await keptClosed();
-    pair.apply(a, release(pair));
-    await pair.assertServedBy(b);
-  }
+/** The side reports the field, and still counts as ready. */
+function assertWarned(pair: Pair, side: Side, message: RegExp): void {
+  const { problems = [] } = pair.site(side).cluster.status ?? {};
+  const found = problems.find(({ reason }) => reason === "HandoverBlocked");
+  assert.equal(found?.severity, "Warning", pair.report);
+  assert.match(found.message, message);
+}
+
+test("keepClosed holds the old source until it is removed, and replaces only says so", async () => {
+  const pair = await keptClosed();
+  pair.apply(a, replacing(pair));
+  await pair.settle();
+  assert.equal(pair.site(a).cluster.status?.handover?.phase, "HandedOver");
+  assertWarned(pair, a, /replaces has no effect.*remove spec.pair.keepClosed/s);
+  pair.apply(a, manifest(b));
+  await pair.assertServedBy(b);
 });
 
 test("a consent to reopen goes before the removal of keepClosed in the same edit", async () => {
@@ -43,60 +53,65 @@ test("a consent to reopen goes before the removal of keepClosed in the same edit
   assert.ok(pair.site(a).serves);
 });
 
-test("a fresh promote acts, and the side hands back only once that is removed", async () => {
+for (const [promote, action] of [
+  ["IfSourceStopped", "promote"],
+  ["Force", "force"],
+] as const) {
+  test(`promote: ${promote} starts no member, and names the consent that does`, async () => {
+    const pair = await settled();
+    pair.delete(a);
+    pair.apply(b, standbySpec({ promote }));
+    await pair.settle();
+    assert.deepEqual([pair.site(b).promote, pair.site(b).sets.size], [undefined, 0]);
+    assertWarned(pair, b, /standby.promote has no effect/);
+    pair.consent(b, pair.advised(b, action));
+    await pair.settle();
+    pair.apply(a, manifest(b));
+    await pair.assertServedBy(b);
+  });
+}
+
+test("replaces gives up no write, and names the consent that does", async () => {
   const pair = await settled();
-  // As if the standby had begun by this consent, which stays in Git.
-  pair.sync(a, { consent: consentFor("follow", pair.site(b).cluster) });
-  pair.delete(a);
-  pair.apply(b, standbySpec({ promote: "IfSourceStopped" }));
+  pair.hasConsent = true;
+  pair.apply(b, manifest(b, { consent: consentFor("force", pair.site(b).cluster) }));
   await pair.settle();
-  pair.apply(a, manifest(a));
+  pair.apply(a, replacing(pair));
   await pair.settle();
-  assert.ok(pair.site(b).serves);
-  assert.match(pair.site(b).says("Degraded"), /set spec.pair.primary.*standby.promote/);
-  pair.apply(b, standbySpec({}));
-  await pair.assertServedBy(a);
+  assert.ok(pair.site(a).serves);
+  const follow = consentFor("follow", pair.site(a).cluster);
+  assertWarned(pair, a, new RegExp(`replaces has no effect.*consent to ${follow}`, "s"));
+  pair.consent(b, follow);
+  await pair.assertServedBy(b);
 });
 
-test("a promote from before the side was a standby never acts, until it is set again", async () => {
+test("handover.reopen opens no closed source, and names the consent that does", async () => {
+  const pair = await keptClosed();
+  pair.delete(b);
+  const id = pair.site(a).cluster.status?.handover?.id ?? "";
+  pair.apply(a, { handover: { id, standby: b, reopen: true } });
+  await pair.settle();
+  assert.ok(!pair.site(a).serves);
+  assertWarned(pair, a, new RegExp(`spec.handover has no effect.*consent to reopen-${id}`, "s"));
+  pair.consent(a, pair.advised(a, "reopen"));
+  await pair.settle();
+  assert.match(pair.site(a).says("Degraded"), /^False/);
+  assert.ok(pair.site(a).serves);
+});
+
+test("a promote from before the side was a standby is no problem, until it is set again", async () => {
   const force = standbySpec({ promote: "Force" });
   const pair = await settled(force);
   for (const primary of [b, a]) {
     pair.sync(primary);
-    await pair.settle();
-    assert.ok(pair.site(primary).serves);
+    await pair.assertServedBy(primary);
   }
-  assert.match(pair.site(b).says("Degraded"), /set before this side became a standby/);
+  assert.match(pair.site(b).says("Ready"), /standby.promote has no effect/);
   pair.apply(b, standbySpec({}));
   await pair.assertServedBy(a);
-  pair.hasConsent = true;
   pair.apply(b, force);
   await pair.settle();
-  pair.apply(a, replacing(pair));
-  pair.sync(b);
-  await pair.assertServedBy(b);
-});
-
-test("a promote that is set before the demotion does not act after it", async () => {
-  const pair = await keptClosed();
-  pair.sync(a);
-  await pair.until(() => pair.site(b).cluster.status?.handover?.phase === "Closed");
-  pair.apply(b, standbySpec({ promote: "Force" }));
-  await pair.settle();
-  assert.deepEqual([pair.site(a).serves, pair.site(b).sets.size], [true, 0]);
-});
-
-test("handover.reopen opens a closed source, which does not close again", async () => {
-  const pair = await settled();
-  pair.sync(b);
-  await pair.until(() => pair.bucket.answers[a].size > 0);
-  await pair.settle([a]);
-  const id = pair.site(a).cluster.status?.handover?.id ?? "";
-  pair.apply(a, { handover: { id, standby: b, reopen: true } });
-  await pair.settle([a]);
-  await pair.settle();
-  assert.ok(pair.site(a).serves);
-  assert.match(pair.site(a).says("Degraded"), /set spec.pair.primary.*remove spec.handover/);
+  assertWarned(pair, b, /consent to force-/);
 });
 
 test("a new handover and takeOver only give a warning that names the field to set", async () => {

@@ -14,8 +14,11 @@ import { otherThan, type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, Pair } from "./pair.ts";
 import { type PairSite, podObstacles, slowParts } from "./pair-site.ts";
+import { emergencyField } from "./step-fields.ts";
 
 type Events = Readonly<Record<string, (site: PairSite) => unknown>>;
+
+const noStepFields: object = { handover: null, bootstrap: null };
 
 class Scenario {
   readonly pair = new Pair();
@@ -28,9 +31,12 @@ class Scenario {
   #more: { consent?: string } = {};
   /** A standby has lost its volume after it took over. */
   #isTakerLost = false;
+  /** An old runbook sets fields of single steps. They are no consents, so every rule holds. */
+  readonly #hasRunbook: boolean;
 
-  constructor(pick: Pick) {
+  constructor(pick: Pick, hasRunbook: boolean) {
     this.#pick = pick;
+    this.#hasRunbook = hasRunbook;
     this.#replicas = pick([1, 3]);
   }
 
@@ -266,6 +272,8 @@ class Scenario {
     if (!this.pair.sites.has(side)) this.#sync(side);
     this.pair.log.push(`${side}: ${name.toUpperCase()}`);
     await event(this.pair.site(side));
+    const site = this.#hasRunbook && this.pair.sites.get(this.#pick(sides));
+    if (site && !this.pair.hasConsent) this.pair.apply(site.side, emergencyField(site));
     await this.#move(this.#pick([0, 1, 1, 2, 4, 6]));
   }
 
@@ -358,6 +366,7 @@ class Scenario {
     pair.endOutages();
     for (const side of sides) {
       this.#sync(side);
+      if (this.#hasRunbook && !pair.hasConsent) pair.apply(side, noStepFields);
       const site = pair.site(side);
       Object.assign(site, { hasSchedule: true, isKilled: () => false, isCutOff: false });
       Object.assign(site, {
@@ -376,6 +385,7 @@ export async function playSeed(seed: number): Promise<string[]> {
   const random = seededRandom(seed);
   const scenario = new Scenario(
     <T>(choices: readonly T[]) => choices[random.below(choices.length)] as T,
+    seed % 4 === 0,
   );
   try {
     for (let left = 3; left > 0; left--) await scenario.playEpisode();

@@ -48,11 +48,12 @@ export function brokenRule(message: string): string | undefined {
   return undefined;
 }
 
-/** A pair ignores the fields of the single steps, and no other cluster has spec.pair. */
+/** A pair can only remove the fields of the single steps, and no other cluster has spec.pair. */
 function applies(remedy: Remedy, { spec }: EtcdCluster): boolean {
   if (remedy.kind !== "Edit") return true;
   const foreign = spec.pair ? /^spec\.(handover|bootstrap)\b/ : /^spec\.pair\b/;
-  return !Object.keys(remedy.set).some((path) => foreign.test(path));
+  const isAllowed = (value: unknown): boolean => spec.pair !== undefined && value === null;
+  return Object.entries(remedy.set).every(([path, it]) => !foreign.test(path) || isAllowed(it));
 }
 
 export function checkMessage({

@@ -1,4 +1,4 @@
-// Tests `kubectl quoin switchover` with spec.pair, and when it adds that field.
+// Tests `kubectl quoin switchover` with spec.pair.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -57,69 +57,43 @@ test("a pair needs no --to, and only its primary changes, first on the standby",
   assert.equal(sites.dr.cluster.status?.standby?.state, "Following");
 });
 
-test("it adds spec.pair, and a second run ends an interrupted one and moves the clients", async () => {
-  for (const waits of [false, true]) {
-    for (let lastPause = 1, code = 1; code !== 0; lastPause++) {
-      const sites = new Sites().upgrade();
-      const first = await sites.quoin(`${forth} --apply`, lastPause);
-      code = first.code;
-      assert.match(first.text, /adds spec.pair.*no effect.*#leave-a-pair/s);
-      if (waits) sites.settle();
-      assert.match(await ends(sites, `${forth} --apply`), /MOVE THE CLIENTS NOW/);
-      assert.deepEqual(
-        sites.writes.map(([uid]) => uid),
-        ["b", "a"],
-      );
-      for (const { spec } of [sites.shop.cluster, sites.dr.cluster]) {
-        assert.deepEqual(spec.pair, { sides, primary: dr });
-        assert.deepEqual(spec.bootstrap?.restore?.standby, {}, "earlier plugins promote by it");
+test("a second run ends an interrupted one and moves the clients, also if only the standby has spec.pair", async () => {
+  const halfPaired = (): Sites => {
+    const sites = new Sites().upgrade();
+    sites.dr.setSpec({ pair: { sides, primary: dr } });
+    return sites;
+  };
+  for (const [begin, patched] of [
+    [paired, ["b", "a"]],
+    [halfPaired, ["a"]],
+  ] as const) {
+    for (const waits of [false, true]) {
+      for (let lastPause = 1, code = 1; code !== 0; lastPause++) {
+        const sites = begin();
+        code = (await sites.quoin(`${forth} --apply`, lastPause)).code;
+        if (waits) sites.settle();
+        assert.match(await ends(sites, `${forth} --apply`), /MOVE THE CLIENTS NOW/);
+        assert.deepEqual(
+          sites.writes.map(([uid]) => uid),
+          patched,
+        );
+        for (const { spec } of [sites.shop.cluster, sites.dr.cluster])
+          assert.deepEqual(spec.pair, { sides, primary: dr });
       }
-      assert.equal(sites.shop.cluster.metadata.annotations?.["quoin.dev/pair"], "true");
     }
   }
 });
 
-const runDev = ({ dr }: Sites): void =>
-  dr.edit("Pod", "seed", { spec: { containers: [{ name: "quoin", image: "quoin:dev" }] } });
-
-const obstacles: Record<string, (sites: Sites) => unknown> = {
-  "an unknown operator": ({ shop }) => shop.remove("Deployment", "operator"),
-  "an unknown image": runDev,
-  "an older member": ({ shop }) =>
-    shop.setStatus({ members: [{ version: "0.12.0" }, { version: "0.11.0" }] }),
-  "older definitions": ({ shop }) => Object.assign(shop, { isOld: true }),
-  "another prefix": ({ dr }) =>
-    dr.edit(...schedule, { spec: { destination: { s3: { prefix: "p" } } } }),
-  "another server": ({ dr }) =>
-    dr.edit(...schedule, { spec: { destination: { s3: { endpoint: "http://s3.test" } } } }),
-  "a schedule without the key": ({ shop }) =>
-    shop.edit(...schedule, { spec: { encryption: null } }),
-  "a begun handover": ({ shop }) => shop.setSpec({ handover: { id: "mine", standby: dr } }),
-};
-
-for (const [name, spoil] of Object.entries(obstacles)) {
-  test(`it adds no spec.pair with ${name}`, async () => {
-    const sites = new Sites().upgrade();
-    spoil(sites);
-    assert.match((await sites.quoin(forth)).text, /takeOver: /);
-  });
-}
-
-test("it adds no spec.pair under one name, nor with or after --keep-closed", async () => {
-  assert.match(
-    await ends(new Sites("shop").upgrade(), "switchover orders --to-context=west"),
-    /takeOver: /,
-  );
+test("it makes no pair of clusters without spec.pair", async () => {
   const sites = new Sites().upgrade();
-  await ends(sites, `${forth} --apply --keep-closed`);
   await ends(sites, `${forth} --apply`);
+  assert.match(JSON.stringify(sites.writes), /takeOver.*handover.*replaces/);
   assert.doesNotMatch(JSON.stringify(sites.writes), /pair/);
 });
 
-test("the members' version counts for a standby with their image, and one of several schedules is named", async () => {
+test("a side that gets spec.pair names the one of its schedules that the standby follows", async () => {
   const sites = new Sites().upgrade();
-  runDev(sites);
-  sites.shop.setStatus({ image: "quoin:dev" });
+  sites.dr.setSpec({ pair: { sides, primary: shop } });
   sites.shop.edit(...schedule, { metadata: { name: "second" }, spec: { suspend: true } });
   await ends(sites, `${forth} --apply`);
   const refs = [sites.shop, sites.dr].map(({ cluster }) => cluster.spec.pair?.scheduleRef);
@@ -129,7 +103,7 @@ test("the members' version counts for a standby with their image, and one of sev
 test("what a pair cannot do is refused before any change", async () => {
   const sites = paired();
   sites.shop.setSpec({ handover: { id: "mine", standby: dr } });
-  assert.match(await ends(sites, "switchover orders --reopen --apply", 1), /no effect/);
+  assert.match(await ends(sites, "switchover orders --reopen --apply", 1), /no handover/);
   assert.match(await ends(sites, "-n dr switchover orders --reopen --apply", 1), /switch back/);
   sites.dr.setStatus({ clusterToken: "token" });
   sites.dr.setSpec({ pair: { consent: "promote-token" } });
@@ -153,14 +127,12 @@ test("--keep-closed holds a pair's source until a later run, also in a begun swi
   }
 });
 
-test("it removes a standby.promote that blocks the source's handover, and refuses one on the standby", async () => {
+test("it removes a standby.promote that blocks the source's handover", async () => {
   const sites = paired();
   for (const site of [sites.shop, sites.dr]) {
     site.setStatus({ pair: { heedsPromote: true } });
     site.setSpec({ bootstrap: { restore: { standby: { promote: "IfSourceStopped" } } } });
   }
-  assert.match(await ends(sites, `${forth} --apply`, 1), /remove standby.promote from dr/);
-  sites.dr.setSpec({ bootstrap: { restore: { standby: { promote: null } } } });
   await ends(sites, `${forth} --apply`);
   assert.deepEqual(sites.shop.cluster.spec.bootstrap?.restore?.standby, {});
 });

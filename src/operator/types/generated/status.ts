@@ -460,7 +460,7 @@ export interface PairStatus {
   readonly start?: "New" | "Restore" | "Standby";
   /**
    * This standby was seen without standby.promote, so that field is not left over. The operator
-   * obeys bootstrap.restore.standby.promote only if this is set.
+   * reports bootstrap.restore.standby.promote only if this is set.
    */
   readonly heedsPromote?: boolean;
   /**

@@ -1,19 +1,15 @@
 /** A request to promote a standby once its source has stopped. See src/operator/cluster/plan/pair/DESIGN.md#the-standby. */
 import type { EtcdCluster } from "../cluster/cluster.ts";
 import { consentsTo } from "./pair.ts";
-import { effectivePromote } from "./step-fields.ts";
 
-/** The paths of the fields that ask for such a promotion. Empty if another field forces it. */
-export function promotionFields(cluster: EtcdCluster): string[] {
+/** The path of the field that asks for such a promotion, if one does. */
+export function promotionField(cluster: EtcdCluster): string | undefined {
   const { pair, bootstrap } = cluster.spec;
-  const promote = pair ? effectivePromote(cluster) : bootstrap?.restore?.standby?.promote;
-  if (promote === "Force" || consentsTo("force", cluster)) return [];
-  return [
-    ...(promote === "IfSourceStopped" ? ["spec.bootstrap.restore.standby.promote"] : []),
-    ...(consentsTo("promote", cluster) ? ["spec.pair.consent"] : []),
-  ];
+  if (pair !== undefined) return consentsTo("promote", cluster) ? "spec.pair.consent" : undefined;
+  const isAsked = bootstrap?.restore?.standby?.promote === "IfSourceStopped";
+  return isAsked ? "spec.bootstrap.restore.standby.promote" : undefined;
 }
 
 /** Whether the spec still has a request that the source has outlived. That request has no effect. */
 export const hasLapsedPromotion = (cluster: EtcdCluster): boolean =>
-  cluster.status?.standby?.promotionLapsed === true && promotionFields(cluster).length > 0;
+  cluster.status?.standby?.promotionLapsed === true && promotionField(cluster) !== undefined;

@@ -40,8 +40,7 @@ export function stepsIntent({ cluster, bootstrapSource }: Observed): StepsIntent
     restore: bootstrap?.restore,
     source: bootstrapSource,
     import: bootstrap?.import,
-    // A pair needs the field as it is, and leaves out a lapsed request itself.
-    promote: cluster.spec.pair === undefined && hasLapsedPromotion(cluster) ? undefined : promote,
+    promote: hasLapsedPromotion(cluster) ? undefined : promote,
     takeOver: hasUsedTakeOver ? undefined : takeOver,
     hasUsedTakeOver,
     handover: handover && {
