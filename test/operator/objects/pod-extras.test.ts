@@ -139,7 +139,8 @@ test("etcdctl's variables do not change how a Job connects", () => {
   ];
   const inSecret = { ETCDCTL_CERT: "/other/tls.crt", ETCDCTL_KEY: "/other/tls.key" };
   const tls = { client: "Disabled", peer: "Disabled" } as const;
-  const status = { tls, members: [{ name: "a-x" }] } as EtcdClusterStatus;
+  const members = [{ name: "a-x", leader: true, learner: false, healthy: true }];
+  const status = { tls, members, lineage: "l" };
   const { member, save } = pods({ pod: { env }, job: { env } }, {}, status);
   const { cluster } = new World("a", { ...base, pod: { env } });
   const source = {
@@ -156,7 +157,8 @@ test("etcdctl's variables do not change how a Job connects", () => {
     // Kubernetes lets `env` win over `envFrom`.
     const own = Object.fromEntries(given.map(({ name, value = "" }) => [name, value]));
     const variables = { ...(envFrom && inSecret), ...own };
-    const options = parseOptions(args.slice(1), variables) as SaveOptions;
+    const line = args.slice(1).map((arg) => arg.replace("$(BACKUP_NAME)", "a"));
+    const options = parseOptions(line, variables) as SaveOptions;
     assert.match(`${options.endpoints}`, /^http:..(a-x|old)/);
     assert.deepEqual([options.tls, options.user], [undefined, undefined]);
   }
