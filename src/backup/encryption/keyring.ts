@@ -4,6 +4,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import type { Recipient } from "age-encryption";
 import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
@@ -119,13 +120,18 @@ export class Keyring {
   }
 
   async *encrypt(plain: Chunks): AsyncGenerator<Uint8Array> {
-    const encrypter = new (await import("age-encryption")).Encrypter();
-    for (const recipient of this.#keys.recipients) encrypter.addRecipient(recipient);
-    // This recipient only captures the file key. It adds nothing to the file.
+    const { Encrypter } = await import("age-encryption");
+    const parser = new Encrypter();
+    for (const recipient of this.#keys.recipients) parser.addRecipient(recipient);
+    // The library exports no other way from a public key to its Recipient.
+    const recipients: Recipient[] = parser["recipients"];
+    const encrypter = new Encrypter();
+    // One recipient stands for all, and captures the file key. The library would take a further
+    // recipient for a post-quantum one, and refuse the mix. save/mixed-keys.ts decides on real mixes.
     encrypter.addRecipient({
-      wrapFileKey: (fileKey) => {
+      wrapFileKey: async (fileKey) => {
         this.#fileKey = fileKey;
-        return [];
+        return (await Promise.all(recipients.map(async (it) => it.wrapFileKey(fileKey)))).flat();
       },
     });
     yield* await encrypter.encrypt(ReadableStream.from(plain));
