@@ -357,7 +357,7 @@ test("packages from outside stay in the folders that may import them", () => {
 
 test("core and lib are pure: no Node, clock, randomness, promises or console", () => {
   const impure =
-    /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|Promise|async|await|process|performance|crypto|fetch|console|globalThis|resolvedOptions)\b(?!\s*[?:])|\bMath\.random\b/;
+    /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|Promise|async|await|process|performance|crypto|fetch|console|globalThis|resolvedOptions)\b(?!\s*[?:])|\b(Math\.random|Temporal\.Now)\b/;
   const faults: string[] = [];
   for (const { file, code, imports } of sources) {
     if (!file.startsWith("src/core/") && !file.startsWith("src/lib/")) continue;
