@@ -104,7 +104,7 @@ export async function checkAsService(folder: string): Promise<void> {
     "--",
     "sh",
     "-c",
-    "echo [$LD_PRELOAD$QUOIN_LD_PRELOAD$MALLOC_ARENA_MAX]",
+    "echo [$LD_PRELOAD$QUOIN_LD_PRELOAD$QUOIN_KOFFI_FD$MALLOC_ARENA_MAX]",
   ];
   assert.equal(await ctl({}, ...child), "[]\n");
   assert.equal(await ctl({ LD_PRELOAD: "libm.so.6" }, ...child), "[libm.so.6]\n");

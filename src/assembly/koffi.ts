@@ -1,5 +1,5 @@
-// Loads koffi, which calls C functions, on first use. The single-file programs replace this module
-// (tools/release/single-file/bundle.ts).
+// Loads koffi, which calls C functions, on first use. A bundle that is one script replaces this module
+// (tools/bundle/require-koffi.ts).
 
 import { createRequire } from "node:module";
 

@@ -162,7 +162,8 @@ async function bundleEtcdctl(folder: string): Promise<void> {
     outfile: join(folder, "etcdctl.cjs"),
     format: "cjs",
     minifySyntax: true,
-    plugins: [besideTheLauncher],
+    external: addons,
+    plugins: [besideTheLauncher, requireKoffi],
   });
 }
 

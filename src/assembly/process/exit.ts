@@ -1,11 +1,13 @@
 // Ends the process without libuv's threads. An ordinary exit waits for the job of each.
 
-/** A listener of the event "exit". No later listener runs, so those that clean up must be prepended. */
+import { loadKoffi } from "../koffi.ts";
+
+/**
+ * A listener of the event "exit". No later listener runs, so those that clean up must be prepended.
+ * A member loads koffi at its start, for fallocate(2), so this reads no file from a disk that hangs.
+ */
 export function exitAtOnce(code: number): void {
-  const { functions } = process.getBuiltinModule("node:ffi").dlopen(null, {
-    _exit: { arguments: ["int32"], return: "void" },
-  });
-  functions._exit(code);
+  loadKoffi().load(null).func("void _exit(int status)")(code);
 }
 
 /** A name lookup cannot be cancelled. Where DNS does not answer, it would outlast a timeout or a stop. */

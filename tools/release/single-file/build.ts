@@ -62,7 +62,7 @@ export async function buildPrograms(
       assets: Object.fromEntries(
         addons.map((addon) => [addon, join(image.files, "quoin/node_modules", addon)]),
       ),
-      execArgv: ["--disable-warning=ExperimentalWarning", ...nodeFlags],
+      execArgv: nodeFlags,
       disableExperimentalSEAWarning: true,
       // V8's compiled code is valid only for the architecture that produced it.
       useCodeCache: architecture.cpu === process.arch,

@@ -89,13 +89,18 @@ static struct mapped map_elf(struct part part) {
   return (struct mapped){base, base + header.e_entry, base + headers, header.e_phnum};
 }
 
-static int copy_to_memory_file(struct part part) {
+static int create_memory_file(void) {
   int created = memfd_create("library", 0);
   if (created < 0) err(1, "memfd_create");
   // If the caller closed a standard stream, this file must not take its number.
   int fd = fcntl(created, F_DUPFD_CLOEXEC, 3);
   if (fd < 0) err(1, "cannot open a library");
   close(created);
+  return fd;
+}
+
+static int copy_to_memory_file(struct part part) {
+  int fd = create_memory_file();
   off_t at = part.offset, end = at + part.size;
   while (at < end) {
     if (sendfile(fd, self, &at, end - at) <= 0) err(1, "cannot copy a library into memory");
@@ -113,6 +118,13 @@ static void preload_libraries(const struct part *parts, size_t count) {
   const char *callers = getenv("LD_PRELOAD");
   if (callers) setenv("QUOIN_LD_PRELOAD", callers, 1);
   setenv("LD_PRELOAD", paths, 1);
+}
+
+// runtime.ts loads each addon from a file in memory, which koffi creates. Only koffi's own comes from here.
+static void create_file_for_koffi(void) {
+  char number[16];
+  sprintf(number, "%d", create_memory_file());
+  setenv("QUOIN_KOFFI_FD", number, 1);
 }
 
 // Whether this is `quoin COMMAND`. Flags and a path come first if quoin starts itself: see self-start.ts.
@@ -183,6 +195,7 @@ int main(int argc, char **argv) {
   if (self < 0) err(1, "cannot read /proc/self/exe");
   struct part parts[PARTS_MAX];
   preload_libraries(parts, read_parts(parts));
+  create_file_for_koffi();
   set_environment(argv);
   struct mapped node = map_elf(parts[NODE]), linker = map_elf(parts[LINKER]);
   close(self);

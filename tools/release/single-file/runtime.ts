@@ -2,10 +2,15 @@
 
 import { writeFileSync } from "node:fs";
 import { getRawAsset } from "node:sea";
+import { loadKoffi } from "../../../src/assembly/koffi.ts";
 import { exitDespiteLookups } from "../../../src/assembly/process/exit.ts";
 import { keepHangupIgnored } from "../../../src/bin/hangup.ts";
 
 type Main = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number>;
+
+/** The empty file in memory that launcher.c has opened for koffi. A child does not have it. */
+const koffiFd = Number(process.env["QUOIN_KOFFI_FD"]);
+delete process.env["QUOIN_KOFFI_FD"];
 
 /** Runs the program and exits with its code. */
 export function start(main: Main): void {
@@ -24,15 +29,19 @@ export function start(main: Main): void {
 
 /** Loads an embedded native addon through a file in memory, so no folder has to be writable. */
 export function loadAddon(name: string): unknown {
-  const { functions } = process.getBuiltinModule("node:ffi").dlopen(null, {
-    memfd_create: { arguments: ["string", "uint32"], return: "int32" },
-  });
-  const closeOnExec = 1;
-  const fd = functions.memfd_create(name, closeOnExec);
+  const fd = name.endsWith("/koffi.node") ? koffiFd : createMemoryFile(name);
   if (fd < 0) throw new Error(`cannot load ${name}: memfd_create failed`);
   writeFileSync(fd, new Uint8Array(getRawAsset(name)));
   // The file stays open. The linker identifies a library by its path, so the number must not be reused.
   const addon = { exports: {} };
   process.dlopen(addon, `/proc/self/fd/${fd}`);
   return addon.exports;
+}
+
+function createMemoryFile(name: string): number {
+  const create = loadKoffi()
+    .load(null)
+    .func("int memfd_create(const char *name, unsigned int flags)");
+  const closeOnExec = 1;
+  return create(name, closeOnExec) as number;
 }
