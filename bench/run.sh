@@ -21,6 +21,14 @@
 #   run.sh operator [FLAGS] the operator with many idle clusters (bench/operator.ts)
 #   run.sh summary          no measurement: docs/performance.md from bench/RESULTS.md (bench/summary.ts)
 #
+# These need a test cluster that is up:
+#
+#   run.sh disaster [FLAGS]   a restore after the loss of all volumes (e2e/timings/disaster.ts)
+#   run.sh losses [FLAGS]     the writes that a disaster loses (e2e/timings/losses.ts)
+#   run.sh promotion [FLAGS]  a standby's promotion (e2e/timings/promotion.ts)
+#   run.sh switchover [FLAGS] the pause in a switchover (e2e/timings/switchover.ts)
+#   run.sh waits [FLAGS]      a recovery beside clusters that wait (e2e/timings/waits.ts)
+#
 # Each file lists its flags at the top. --docs records the figures.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -30,5 +38,6 @@ node=node_modules/.bin/node
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
 case "${1:-}" in everyday | sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
+case "${1:-}" in disaster | losses | promotion | switchover | waits) exec $node "e2e/timings/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

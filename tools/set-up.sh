@@ -1,5 +1,17 @@
 # set-up.sh: installs what Quoin needs to run from a checkout. Source it in the checkout's root.
 
+case $(uname -s) in
+  Linux) ;;
+  MINGW* | MSYS* | CYGWIN*)
+    echo 'Quoin runs only on Linux, so run this command in a clone inside WSL 2' >&2
+    exit 1
+    ;;
+  *)
+    echo 'Quoin runs only on Linux, so run this command in a Linux VM, or in a container: docker run -it -v "$PWD":/quoin -w /quoin node:26 bash' >&2
+    exit 1
+    ;;
+esac
+
 # npm keeps a copy of the lock file in node_modules. If the copy is older than ours, it is out of date.
 lacks_npm_packages() {
   [ ! -x node_modules/.bin/node ] || [ package-lock.json -nt node_modules/.package-lock.json ]

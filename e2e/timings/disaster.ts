@@ -2,7 +2,7 @@
 // EtcdRestore brings 500 MB back. It prints each step of the operator.
 // Run it on a test cluster that is up (e2e/cluster/README.md):
 //
-//   npm run bench:disaster -- [--commit b65d503] [--keys 250000] [--value-bytes 1900]
+//   npm run bench -- disaster [--commit b65d503] [--keys 250000] [--value-bytes 1900]
 //
 // With --commit, the definitions, the operator and the image are those of that commit.
 

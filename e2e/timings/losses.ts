@@ -1,7 +1,7 @@
 // Measures what a continuous backup loses. Under load, the archiver and all members are killed at a
 // random moment, and the volumes are deleted. Run it on a test cluster that is up (e2e/cluster/README.md):
 //
-//   npm run bench:losses -- [--disasters 20] [--interval 10]
+//   npm run bench -- losses [--disasters 20] [--interval 10]
 
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";

@@ -1,7 +1,7 @@
 // Times a standby's promotion, from the change of its spec to its first write. The source is under load
 // until it is destroyed. Run it on a test cluster that is up (e2e/cluster/README.md):
 //
-//   npm run bench:promotion -- [--keys 250000] [--value-bytes 1900]
+//   npm run bench -- promotion [--keys 250000] [--value-bytes 1900]
 
 import { parseArgs } from "node:util";
 import { Client } from "../../src/client/index.ts";

@@ -1,7 +1,7 @@
 // Times the pause of writes in switchovers back and forth, and checks that none loses a write.
 // Run it on a test cluster that is up (e2e/cluster/README.md):
 //
-//   npm run bench:switchover -- [--rounds 10] [--keys 500000] [--value-bytes 1900]
+//   npm run bench -- switchover [--rounds 10] [--keys 500000] [--value-bytes 1900]
 
 import { parseArgs } from "node:util";
 import {

@@ -1,7 +1,7 @@
 // Measures what unschedulable clusters cost: the operator's requests, and the delay of another cluster's
 // quorum recovery. Run it on a test cluster that is up and otherwise idle (e2e/cluster/README.md):
 //
-//   npm run bench:waits -- [--clusters 100] [--recoveries 1]
+//   npm run bench -- waits [--clusters 100] [--recoveries 1]
 
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";

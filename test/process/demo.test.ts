@@ -65,12 +65,11 @@ test("the demo refuses arguments that it cannot follow", async () => {
 });
 
 test("on macOS and Windows, one sentence says what to do", async () => {
-  for (const [platform, advice] of [
-    ["darwin", /Linux.* docker run/],
-    ["win32", /Linux.* WSL 2$/m],
+  for (const [system, advice] of [
+    ["Darwin", /Linux.* docker run/],
+    ["MINGW64_NT-10.0", /Linux.* WSL 2$/m],
   ] as const) {
-    const pretend = `data:text/javascript,Object.defineProperty(process,"platform",{value:"${platform}"})`;
-    const command = [process.execPath, "--import", pretend, "tools/linux-only.mjs"];
+    const command = ["bash", "-c", `uname() { echo ${system}; }; . tools/set-up.sh`];
     await assert.rejects(run(command, root, process.env), advice);
   }
 });
