@@ -9,7 +9,7 @@
 import type { V1NetworkPolicyPort } from "@kubernetes/client-node";
 import { labelBackupOf } from "../../operator/backup/objects/index.ts";
 import { labelCluster, ports } from "../../operator/cluster/objects/index.ts";
-import { KubeError } from "../../operator/runtime/index.ts";
+import { listNetworkPolicies } from "../../operator/cluster/observe/index.ts";
 import {
   type IngressRule,
   type Labels,
@@ -36,14 +36,13 @@ const dns = {
 };
 
 async function listPolicies({ api, namespace }: CommandContext): Promise<readonly NetworkPolicy[]> {
-  try {
-    return (await api.list<NetworkPolicy>(networkPolicies, { namespace })).items;
-  } catch (error) {
-    if (!(error instanceof KubeError) || error.status !== 403) throw error;
+  const policies = await listNetworkPolicies(api, { namespace });
+  if (policies === "Forbidden") {
     throw new Refusal(
       `get the right to list networkpolicies in namespace ${namespace}: without it, the new members could lose the protection that the old ones have`,
     );
   }
+  return policies;
 }
 
 const namesOf = (policies: readonly NetworkPolicy[]): string =>

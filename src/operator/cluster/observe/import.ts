@@ -4,7 +4,7 @@
  */
 
 import { type EtcdStatus, hostOf } from "../../etcd/index.ts";
-import { KubeError, orUndefined, type Resource } from "../../runtime/index.ts";
+import { orUndefined, type Resource } from "../../runtime/index.ts";
 import {
   type EtcdBackup,
   type EtcdBackupSchedule,
@@ -12,8 +12,6 @@ import {
   isImporting,
   type KubeObject,
   labelsOfPods,
-  type NetworkPolicy,
-  networkPolicies,
   resources,
   type Service,
   type StatefulSet,
@@ -24,6 +22,7 @@ import type { ObserveContext } from "./context.ts";
 import { probeNamespaceEnding } from "./final-backup.ts";
 import { podsAt } from "./import-routes.ts";
 import { peersOf } from "./members.ts";
+import { listNetworkPolicies } from "./network-policies.ts";
 import { observeStandaloneJob } from "./recovery/look-up.ts";
 import type { ObservedImport, ObservedIncarnation, OldCluster, OldMember } from "./types.ts";
 
@@ -77,13 +76,8 @@ async function observeNetwork(
   context: ObserveContext,
 ): Promise<ObservedImport["network"]> {
   const options = { namespace: cluster.metadata.namespace, signal: context.signal };
-  let policies: readonly NetworkPolicy[];
-  try {
-    policies = (await context.api.list<NetworkPolicy>(networkPolicies, options)).items;
-  } catch (error) {
-    if (error instanceof KubeError && error.status === 403) return "Forbidden";
-    throw error;
-  }
+  const policies = await listNetworkPolicies(context.api, options);
+  if (policies === "Forbidden") return policies;
   const endpoints = policies.length === 0 ? [] : (cluster.spec.bootstrap?.import?.endpoints ?? []);
   const pods = await Promise.all(endpoints.map((url) => podsAt(hostOf(url), cluster, context)));
   const oldPods = pods.flat().map(({ metadata }) => metadata.labels ?? {});

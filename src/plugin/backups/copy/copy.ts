@@ -12,6 +12,7 @@ import { KubeError } from "../../../operator/runtime/index.ts";
 import {
   type EtcdCluster,
   type EtcdClusterSpec,
+  type NetworkPolicy,
   resources,
   type Secret,
 } from "../../../operator/types/index.ts";
@@ -19,7 +20,7 @@ import { readCertificate } from "../../../pki/index.ts";
 import { kubectlFor, pluginFor, type Reach } from "../../commands/printed.ts";
 import type { CommandContext } from "../../context.ts";
 import { podsOf } from "./labels.ts";
-import { labelPolicyOf, type NetworkPolicy, policiesOfCopy } from "./network-policies.ts";
+import { labelPolicyOf, policiesOfCopy } from "./network-policies.ts";
 import { specOfCopy } from "./spec.ts";
 
 export interface Copy {

@@ -1,12 +1,10 @@
 /** Gives a copy the NetworkPolicies of its original, which select their pods by name or by label. */
 
-import type { V1NetworkPolicyPeer, V1NetworkPolicySpec } from "@kubernetes/client-node";
-import { KubeError } from "../../../operator/runtime/index.ts";
-import { type KubeObject, networkPolicies, selects } from "../../../operator/types/index.ts";
+import type { V1NetworkPolicyPeer } from "@kubernetes/client-node";
+import { listNetworkPolicies } from "../../../operator/cluster/observe/index.ts";
+import { type NetworkPolicy, networkPolicies, selects } from "../../../operator/types/index.ts";
 import { type CommandContext, Refusal } from "../../context.ts";
 import { forCopy, missedKinds, type Pods } from "./labels.ts";
-
-export type NetworkPolicy = KubeObject<V1NetworkPolicySpec>;
 
 /** On a NetworkPolicy that was made for a copy: the copy's name. */
 export const labelPolicyOf = "quoin.dev/policy-of";
@@ -17,14 +15,12 @@ export async function policiesOfCopy(
   { api, namespace }: CommandContext,
 ): Promise<NetworkPolicy[]> {
   const { originalName, copyName, member } = pods;
-  const { items } = await api
-    .list<NetworkPolicy>(networkPolicies, { namespace })
-    .catch((error: unknown) => {
-      if (!(error instanceof KubeError) || error.status !== 403) throw error;
-      throw new Refusal(
-        `you may not list networkpolicies, so ${copyName} might lack the protection of ${originalName}. Ask for that permission, or apply an EtcdRestore with your own clusterSpec`,
-      );
-    });
+  const items = await listNetworkPolicies(api, { namespace });
+  if (items === "Forbidden") {
+    throw new Refusal(
+      `you may not list networkpolicies, so ${copyName} might lack the protection of ${originalName}. Ask for that permission, or apply an EtcdRestore with your own clusterSpec`,
+    );
+  }
   const isUsersOwn = ({ metadata, spec }: NetworkPolicy): boolean =>
     metadata.labels?.[labelPolicyOf] !== copyName &&
     (spec?.policyTypes ?? ["Ingress"]).includes("Ingress") &&
@@ -47,8 +43,9 @@ export async function policiesOfCopy(
     }));
 }
 
-/** The API server's JSON has `from`, which the library's types call `_from`. */
-function specOfPolicy(spec: V1NetworkPolicySpec, pods: Pods): V1NetworkPolicySpec {
+type PolicySpec = NonNullable<NetworkPolicy["spec"]>;
+
+function specOfPolicy(spec: PolicySpec, pods: Pods): PolicySpec {
   const changed = JSON.parse(JSON.stringify(spec), (key, value) =>
     key === "from" || key === "to"
       ? value.flatMap((peer: V1NetworkPolicyPeer) => peersOfCopy(peer, pods))
