@@ -123,8 +123,7 @@ export class Histories {
       else cause = isRetained ? "Missing" : "Replaced";
       if (!canContinue(store, newest)) this.#yieldToOtherArchiver(newest, archiveContents);
     }
-    const descent = descentOf(archiveContents, ancestry, cause, newest);
-    return await this.#begin(survey, archiveContents, { cause, ...descent }, newest);
+    return await this.#begin(survey, archiveContents, cause, newest);
   }
 
   /**
@@ -146,7 +145,7 @@ export class Histories {
   async #begin(
     survey: ClusterSurvey,
     archiveContents: ArchiveContents,
-    { cause, ...descent }: Pick<HistoryRecord, "cause"> & ReturnType<typeof descentOf>,
+    cause: HistoryRecord["cause"],
     before: ArchivedHistory | undefined,
   ): Promise<OpenHistory> {
     const store = this.#store;
@@ -157,6 +156,10 @@ export class Histories {
     const id = newHistoryId();
     const start = await firstHold(members, survey.leader, id);
     try {
+      // The hold ties the history to one cluster. An answer from before it may be that of a cluster
+      // which has been emptied since, and a standby would follow the emptied one as a descendant.
+      const ancestry = withoutHold(await members.ancestry(survey), id);
+      const descent = descentOf(archiveContents, ancestry, cause, before);
       const identified = await members.identify(survey.leader, store, archiveContents);
       const others = [
         ...(await this.#endsElsewhere(archiveContents, descent.parents)),
@@ -211,6 +214,15 @@ export class Histories {
     }
   }
 }
+
+const withoutHold = (
+  ancestry: JoinedAncestry | undefined,
+  id: string,
+): JoinedAncestry | undefined =>
+  ancestry && {
+    ...ancestry,
+    retainedHistories: ancestry.retainedHistories.filter((it) => it !== id),
+  };
 
 /** What a new history descends from. `before` is the one that the archiver would have continued. */
 function descentOf(
