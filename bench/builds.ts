@@ -1,9 +1,10 @@
 // Builds the packages that a run compares. Each has its own launcher, whose settings affect the figures.
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, symlinkSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { root } from "../rigs/checkout.ts";
+import { linkLibraries } from "../rigs/members/libraries.ts";
 import type { Program } from "../rigs/members/member.ts";
 import { packageQuoin } from "../rigs/members/package-quoin.ts";
 import { refuse, temporaryFolder } from "./processes.ts";
@@ -20,14 +21,13 @@ interface BuildFlags {
   readonly docs?: boolean;
 }
 
-/** The commit uses this checkout's dependencies. */
 function unpackCommit(commit: string, folder: string): string {
   const paths = ["src", "bin", "tools/bundle", "package.json", "tsconfig.json"];
   const tar = spawnSync("git", ["archive", commit, ...paths], { cwd: root, maxBuffer: 64 << 20 });
   if (tar.status !== 0)
     refuse(`--commit is ${commit}; give a commit of Quoin (${String(tar.stderr).trim()})`);
   execFileSync("tar", ["-x", "-C", folder], { input: tar.stdout });
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  linkLibraries(commit, folder);
   return folder;
 }
 

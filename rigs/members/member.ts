@@ -1,7 +1,7 @@
 // Runs etcd or Quoin as real server processes on loopback.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, type TlsOptions } from "../../src/client/index.ts";
 import { root } from "../checkout.ts";
@@ -9,6 +9,7 @@ import { freePorts } from "../network/free-ports.ts";
 import { built, quoinEntry } from "../programs.ts";
 import { firstRelease } from "../releases.ts";
 import { Hopeless, until } from "../until.ts";
+import { librariesOf, linkLibraries } from "./libraries.ts";
 import { threadsEnvironment } from "./threads-environment.ts";
 
 /** A program with etcd's flags. */
@@ -47,7 +48,7 @@ export function lacksHistory(): string | false {
   return status !== 0 && "needs the git history: git fetch --unshallow";
 }
 
-/** Unpacks a commit into `folder`, and returns its root. It uses this checkout's dependencies. */
+/** Unpacks a commit into `folder`, and returns its root. */
 export function unpack(commit: string, folder: string): string {
   const home = join(folder, "release");
   mkdirSync(home);
@@ -56,7 +57,7 @@ export function unpack(commit: string, folder: string): string {
     maxBuffer: 64 << 20,
   });
   execFileSync("tar", ["-x", "-C", home], { input: sources });
-  symlinkSync(join(root, "node_modules"), join(home, "node_modules"));
+  linkLibraries(commit, home);
   return home;
 }
 
@@ -72,8 +73,10 @@ export function releasedEntry(folder: string, commit = firstRelease): string {
   const form = commit === firstRelease ? "" : "--external-packages";
   const script = `test -e "$0/done" && exit
     git archive "$1" $(git ls-tree --name-only "$1" src tools/bundle package.json tsconfig.json) | tar -xC "$0"
-    ln -sf "$PWD/node_modules" "$0"; cd "$0"; npm run -s bundle -- ${form}; touch done`;
-  execFileSync("flock", [home, "sh", "-ec", script, home, commit], { cwd: root });
+    cd "$0"; shift; mkdir -p node_modules; ln -sf "$@" node_modules; npm run -s bundle -- ${form}; touch done`;
+  execFileSync("flock", [home, "sh", "-ec", script, home, commit, ...librariesOf(commit)], {
+    cwd: root,
+  });
   return join(home, "dist", "bin", "quoin.js");
 }
 
