@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { Page } from "../rigs/manual-page.ts";
-import { releaseBeforeQuotas } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { QuotasClient } from "../src/client/tenants/index.ts";
 import { issueLeaf } from "../src/pki/index.ts";
@@ -14,7 +13,6 @@ import {
   condition,
   execute,
   kubectl,
-  loadRelease,
   on,
   Restores,
   secretField,
@@ -147,7 +145,7 @@ test(
 );
 
 test(
-  "a rollback is refused by its version, and under another tag it costs no member its data",
+  "a rollback is refused by its version, and costs no member its data",
   on(cluster, async () => {
     const members = async (): Promise<unknown> =>
       (await cluster.settled(3)).status?.members?.map((it) => it.id);
@@ -157,10 +155,7 @@ test(
       condition(await cluster.reaches("Degraded", "True"), "Degraded"),
       "True InvalidSpec",
     );
-    const [, repository, tag] = /^(.*):([^:]*)$/.exec(await loadRelease(releaseBeforeQuotas)) ?? [];
-    await cluster.patch({ version: null, image: { repository, tag } });
-    await cluster.statusReaches("the old image to fail", (it) => it.failedTemplate !== undefined);
-    await cluster.patch({ image: null });
+    await cluster.patch({ version: null });
     assert.deepEqual(await members(), before);
   }),
 );

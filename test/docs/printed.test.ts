@@ -6,7 +6,7 @@ import { globSync } from "node:fs";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { lacksHistory } from "../../rigs/members/member.ts";
-import * as releases from "../../rigs/releases.ts";
+import { releases } from "../../rigs/releases.ts";
 import { read, resolves } from "./addresses.ts";
 
 const git = (...args: string[]): string =>
@@ -42,7 +42,7 @@ test("the addresses in messages, alerts and charts exist", () => {
   assert.deepEqual(deadOf(addresses), []);
 });
 
-for (const commit of new Set(Object.values(releases).flat())) {
+for (const commit of releases) {
   test(`the addresses that release ${commit} prints still exist`, { skip }, () => {
     const paths = ["src", "charts", "crds", "manifests", ":!*.md"];
     const printed = addressesIn(git("grep", "-hE", "docs/|runbook", commit, "--", ...paths));

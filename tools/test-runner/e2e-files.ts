@@ -1,7 +1,7 @@
 // Which e2e files use the test cluster at the same time.
 
 import { matchesGlob } from "node:path";
-import { firstRelease, latestRelease, releaseBeforeQuotas } from "../../rigs/releases.ts";
+import { firstRelease, latestRelease } from "../../rigs/releases.ts";
 import { removeCluster, startCluster } from "./cluster.ts";
 import { runInOrder } from "./pool.ts";
 import type { Run } from "./run.ts";
@@ -31,7 +31,6 @@ const rounds = [
  * build beside busy pods can take longer than a test allows a command.
  */
 const commitsByFile: Readonly<Record<string, readonly string[]>> = {
-  "e2e/hosting.e2e.ts": [releaseBeforeQuotas],
   "e2e/upgrade.e2e.ts": [firstRelease, latestRelease],
   "e2e/users.e2e.ts": [latestRelease],
 };

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { lacksHistory, unpack } from "../../../rigs/members/member.ts";
-import { releaseWithWriteProbe } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import { openDestination } from "../../../src/backup/storage/destination.ts";
 import { type Claimant, conditions, slowKeys, winnersOfRace } from "../../backup/racy-bucket.ts";
@@ -15,7 +15,7 @@ test("a pair of two releases has two winners only where the older one alone has"
   skip: lacksHistory(),
 }, async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-claims-"));
-  const sources = join(unpack(releaseWithWriteProbe, folder.path), "src/backup");
+  const sources = join(unpack(commitOf["0.15"], folder.path), "src/backup");
   const older: Claimant = {
     ...(await import(join(sources, "storage/destination.ts"))),
     ...(await import(join(sources, "epochs/claim.ts"))),

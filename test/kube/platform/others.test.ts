@@ -20,7 +20,7 @@ import {
   wake,
 } from "../../../rigs/kube/environment.ts";
 import { unpack } from "../../../rigs/members/member.ts";
-import { laterRelease } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { RpcError } from "../../../src/client/index.ts";
 import { createClock } from "../../../src/io/index.ts";
@@ -117,7 +117,7 @@ async function keepsIssuer(): Promise<void> {
   await defineCertManager();
   await using _manager = startCertManager();
   await using dir = await tempDir();
-  const home = `${unpack(laterRelease, dir.path)}/src/operator`;
+  const home = `${unpack(commitOf["0.1"], dir.path)}/src/operator`;
   const older = {
     ...(await import(`${home}/operator.ts`)),
     ...(await import(`${home}/options.ts`)),

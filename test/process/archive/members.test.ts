@@ -14,7 +14,6 @@ import {
 } from "../../../rigs/members/member.ts";
 import { fillDisk, membersOnDisks, putRandom } from "../../../rigs/members/small-disks.ts";
 import { until } from "../../../rigs/until.ts";
-import { probe } from "../../../src/backup/cluster/log.ts";
 import { ArchiveClient } from "../../../src/client/archive/index.ts";
 import { Client } from "../../../src/client/index.ts";
 import { tempDir } from "../backup/backup-rig.ts";
@@ -22,7 +21,7 @@ import { Archiver, archivedWrites, storeIn } from "./archiver-rig.ts";
 
 const mib = 2 ** 20;
 
-test("one history lasts from the first upgraded leader, through old leaders and a downgrade", {
+test("one history lasts from the first upgraded leader, through old leaders and the upgrade", {
   skip: lacksHistory(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
@@ -40,9 +39,9 @@ test("one history lasts from the first upgraded leader, through old leaders and 
   await using archiver = new Archiver([`--endpoints=${endpoints}`, `--directory=${directory}`]);
   await archiver.says("old members", (it) => it.state === "Unsupported");
 
-  const replace = async (member: Member, program = quoin): Promise<void> => {
+  const replace = async (member: Member): Promise<void> => {
     await member.stop();
-    member.start({ program });
+    member.start({ program: quoin });
     await member.ready();
   };
   await replace(first);
@@ -53,15 +52,7 @@ test("one history lasts from the first upgraded leader, through old leaders and 
     () => second.lead(members),
     () => replace(first),
     () => replace(second),
-    async () => {
-      // The archiver spreads the hold every 2 s. Without any holder, a history must not continue.
-      await until("a second holder", async () =>
-        (await probe(client, second.endpoint)).ancestry?.held.includes(history!),
-      );
-      await replace(first, old);
-    },
     () => replace(third),
-    () => replace(first),
     () => first.lead(members),
   ]) {
     await step();

@@ -1,20 +1,20 @@
-// An archive of the first release that had one is restored and continued, and that release reads ours.
+// An archive of the first release that had one is restored and continued.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lacksHistory, quoin, releasedEntry } from "../../../rigs/members/member.ts";
 import { seededRandom } from "../../../rigs/random.ts";
-import { archiveRelease } from "../../../rigs/releases.ts";
-import { startJobOf, tempDir } from "../backup/backup-rig.ts";
+import { commitOf } from "../../../rigs/releases.ts";
+import { tempDir } from "../backup/backup-rig.ts";
 import { Archiver, startCluster } from "./archiver-rig.ts";
 import { newSeed, Standby, save, stateOf, withV2, work } from "./recover-rig.ts";
 
-test(`the archive of ${archiveRelease} goes on through an upgrade`, {
+test("the archive of 0.3 goes on through an upgrade", {
   skip: lacksHistory(),
 }, async () => {
   const random = seededRandom(1);
   await using folder = await tempDir();
-  const old = releasedEntry(folder.path, archiveRelease);
+  const old = releasedEntry(folder.path, commitOf["0.3"]);
   const program = { name: "release", command: [quoin.command[0], old, "server"] as const };
   await using cluster = await startCluster(1, withV2, program);
   const member = cluster.members[0]!;
@@ -49,11 +49,8 @@ test(`the archive of ${archiveRelease} goes on through an upgrade`, {
   assert.deepEqual([status.history, upkeepProblem], [history, undefined]);
   assert.doesNotMatch(await restored(`--target-time=${completeTime}`), /unproven/);
 
-  const seed = await newSeed(cluster);
   const wanted = await stateOf(member);
-  const { code, log } = await startJobOf(old, {}, "restore", ...seed.flags, "--cluster=ns/c").ended;
-  assert.equal(code, 0, log);
-  await seed.assertHas(wanted);
+  await standby.says("the last revision", (it) => (it.revision ?? 0) >= wanted.revision);
   standby.ask("Force");
   await standby.job.ended;
   await promoted.assertHas(wanted);

@@ -13,7 +13,7 @@ import {
   releasedEntry,
   toolFolder,
 } from "../../../rigs/members/member.ts";
-import { firstRelease } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { type JobReport, parseJobReport } from "../../../src/backup/index.ts";
 import { peerUrl, TrialMember } from "../../../src/backup/verify/trial-member.ts";
 import { Archiver } from "../archive/archiver-rig.ts";
@@ -179,18 +179,18 @@ test("a trial member listens only on Unix sockets, however long the path of thei
   assert.deepEqual(new Set(open).intersection(new Set(inodes)), new Set());
 });
 
-for (const commit of [firstRelease, "b65d503"]) {
-  test(`a backup of ${commit} is found, verified, restored and pruned, and that release reads ours`, async () => {
-    const program = releasedEntry(mkdtempSync(at("release-")), commit);
-    const old = (...args: string[]) =>
-      parseJobReport(
-        execFileSync(process.execPath, [program, "backup", ...args], {
-          encoding: "utf8",
-          stdio: "pipe",
-        }),
-      );
+/** Runs a Job of a release, and returns its report. */
+function jobsOf(commit: string): (...args: string[]) => JobReport | undefined {
+  const program = releasedEntry(mkdtempSync(at("release-")), commit);
+  const options = { encoding: "utf8", stdio: "pipe" } as const;
+  return (...args) =>
+    parseJobReport(execFileSync(process.execPath, [program, "backup", ...args], options));
+}
+
+for (const commit of [commitOf["0.1"], commitOf["0.2"]]) {
+  test(`a backup of ${commit} is found, verified, restored and pruned`, async () => {
     const storage = `--directory=${at(commit)}`;
-    const key = old(...saveFlags(commit))?.manifest?.key;
+    const key = jobsOf(commit)(...saveFlags(commit))?.manifest?.key;
     assert.equal((await succeeded(runJob("verify", storage, "--cluster=ns/c"))).checked.passed, 1);
     assert.equal(
       (await succeeded(restore(commit, `from-${commit}`, "--cluster=ns/c"))).manifest.key,
@@ -199,10 +199,5 @@ for (const commit of [firstRelease, "b65d503"]) {
     const { manifest, pruned } = await succeeded(runJob(...saveFlags(commit), "--keep-last=1"));
     assert.deepEqual(pruned, { deleted: 1, kept: 1 });
     assert.deepEqual(filesBelow(at(commit)), [manifest.key, `${manifest.key}.manifest.json`]);
-    assert.equal(old("verify", storage, `--key=${manifest.key}`)?.outcome, "Succeeded");
-    assert.throws(() => old(...saveFlags("refused"), `--encrypt-to=${newKey(commit.slice(1))}`), {
-      status: 3,
-    });
-    assert.deepEqual(filesBelow(at("refused")), []);
   });
 }

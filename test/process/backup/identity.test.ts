@@ -16,7 +16,7 @@ import {
 } from "../../../rigs/members/member.ts";
 import { restoreMember, saveSnapshot } from "../../../rigs/members/snapshots.ts";
 import { quoinEntry } from "../../../rigs/programs.ts";
-import { releaseBeforeIdentity } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, type quoinpb } from "../../../src/client/archive/index.ts";
 
@@ -63,12 +63,11 @@ function assertChild(
 }
 
 test("each recovery makes the ID a parent", { skip }, async (t) => {
-  const { folder, member } = await setUp(t, 1);
+  const { member } = await setUp(t, 1);
   const first = await recordOf(await restart(member));
   assert.deepEqual([first.parents, first.parentRevision, first.isLate], [[], 0, false]);
   using client = member.client();
   await client.kv.put("k", "v");
-  await restart(member, { program: released(folder, releaseBeforeIdentity) });
   assert.deepEqual(await recordOf(await restart(member)), first);
 
   const forced = await recordOf(await restart(member, force));
@@ -115,7 +114,7 @@ test("each restore makes the ID a parent", { skip }, async (t) => {
   }
 });
 
-test("etcd and an older release apply the entries, and an upgrade agrees on a late ID", {
+test("etcd and a release without IDs apply the entries, and an upgrade agrees on a late ID", {
   skip,
 }, async (t) => {
   const { folder, members, member } = await setUp(t, 3);
@@ -123,7 +122,7 @@ test("etcd and an older release apply the entries, and an upgrade agrees on a la
   await restart(member, { flags: [alone] });
   const forced = await recordOf(await restart(member, force));
   using client = member.client();
-  const programs = [released(folder, releaseBeforeIdentity), etcd()!];
+  const programs = [released(folder, commitOf["0.9"]), etcd()!];
   for (const [i, program] of programs.entries()) {
     const joiner = members[i + 1]!;
     await until("the member to be added", () => client.cluster.memberAdd([joiner.peerUrl]));

@@ -1,18 +1,20 @@
 // Each release saves its own member, before and after a restore, and archives its log if it can.
-// Today's code restores that storage, and goes on with it.
+// Today's code restores that storage, and goes on with it. The latest release also reads ours.
 
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { lacksHistory, type Program, quoin, released } from "../../../rigs/members/member.ts";
 import { seededRandom } from "../../../rigs/random.ts";
-import { archiveRelease, releaseBeforeIds, releases } from "../../../rigs/releases.ts";
+import { latestRelease, releases, releasesFrom } from "../../../rigs/releases.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
 import { Archiver, startCluster } from "../archive/archiver-rig.ts";
 import { newSeed, stateOf, withV2, work } from "../archive/recover-rig.ts";
-import { backupsOf, memberOf, reportOf } from "../command-line/rig.ts";
+import { backupsOf, memberOf } from "../command-line/rig.ts";
 import { Site } from "../undo/rig.ts";
-import { tempDir } from "./backup-rig.ts";
+import { startJobOf, tempDir } from "./backup-rig.ts";
 
 /** Command lines that every release understands, as its operator wrote them. */
 function commandsOf(site: Site, program: Program) {
@@ -29,12 +31,12 @@ function commandsOf(site: Site, program: Program) {
   };
   return {
     start,
-    save: async (value: string, keepLast: number): Promise<string> => {
+    save: async (value: string, keepLast: number, more = ""): Promise<string> => {
       using client = member.client();
       await client.kv.put("key", value);
       const owner = "--cluster=ns/c --lineage=l --backup=ns/b --schedule=ns/s";
       const { manifest, warning } = await run(
-        `save --endpoints=${member.endpoint} ${owner} --verify=Checksum --scratch-dir=${scratch} --keep-last=${keepLast}`,
+        `save --endpoints=${member.endpoint} ${owner} --verify=Checksum --scratch-dir=${scratch} --keep-last=${keepLast} ${more}`,
       );
       assert.equal(warning, undefined);
       return manifest!.key;
@@ -54,7 +56,7 @@ function commandsOf(site: Site, program: Program) {
 }
 
 for (const commit of releases) {
-  test(`the storage of ${commit} is restored and pruned, and that release goes on with ours`, {
+  test(`the storage of ${commit} is restored and pruned`, {
     skip: lacksHistory(),
   }, async () => {
     await using folder = await tempDir();
@@ -66,7 +68,7 @@ for (const commit of releases) {
       assert.deepEqual((await backupsOf(site)).map(({ key }) => key).sort(), keys.sort());
 
     // With IDs, each restore begins a line, and the last backup of a replaced line stays for a week.
-    const hasIds = releases.indexOf(commit) > releases.indexOf(releaseBeforeIds);
+    const hasIds = releasesFrom("0.12").includes(commit);
 
     const first = await old.save("a", 9);
     await old.restores("a", `--key=${first}`);
@@ -75,11 +77,9 @@ for (const commit of releases) {
     const ours = await own.save("c", 1);
     await assertLeft(...(hasIds ? [first] : []), last, ours);
 
-    // The first two releases restore only by key.
-    await old.restores("c", releases.indexOf(commit) < 2 ? `--key=${ours}` : undefined);
-    // Releases before 0.4 prune no backup that has an origin, because they do not know that field.
-    if (releases.indexOf(commit) < 3) await reportOf(site, "delete", `--key=${ours} --lineage=l`);
-    const ofReplacedLines = hasIds ? [first, last, ours] : [];
+    if (commit !== latestRelease) return;
+    await old.restores("c");
+    const ofReplacedLines = [first, last, ours];
     await assertLeft(...ofReplacedLines, await old.save("d", 1));
     await site.member.stop();
     await own.start();
@@ -87,7 +87,7 @@ for (const commit of releases) {
   });
 }
 
-for (const commit of releases.slice(releases.indexOf(archiveRelease))) {
+for (const commit of releasesFrom("0.3")) {
   test(`the archive of ${commit} is restored to its end and to an earlier time`, {
     skip: lacksHistory(),
   }, async () => {
@@ -115,5 +115,54 @@ for (const commit of releases.slice(releases.indexOf(archiveRelease))) {
       assert.equal(report?.outcome, "Succeeded", log);
       await seed.assertHas(wanted);
     }
+  });
+}
+
+/** The flags that encrypt to a new key, and those that decrypt with it. */
+async function newKey(folder: string): Promise<{ encrypt: string; decrypt: string }> {
+  const identity = await generateX25519Identity();
+  const file = join(folder, "identity");
+  writeFileSync(file, identity, { mode: 0o600 });
+  return {
+    encrypt: `--encrypt-to=${await identityToRecipient(identity)}`,
+    decrypt: `--identity-file=${file}`,
+  };
+}
+
+/** `undefined` stands for this checkout. */
+const directions: readonly (readonly [writer?: string | undefined, reader?: string])[] = [
+  ...releasesFrom("0.3").map((commit) => [commit] as const),
+  [undefined, latestRelease],
+];
+
+for (const [from, to] of directions) {
+  test(`${to ?? "this checkout"} restores an encrypted backup and archive of ${from ?? "this checkout"}`, {
+    skip: lacksHistory(),
+  }, async () => {
+    await using folder = await tempDir();
+    const writer = from === undefined ? quoin : released(folder.path, from);
+    const reader = to === undefined ? quoin : released(folder.path, to);
+    const { encrypt, decrypt } = await newKey(folder.path);
+    {
+      await using site = await Site.start(writer);
+      const key = await commandsOf(site, writer).save("a", 9, encrypt);
+      assert.match(key, /\.age$/);
+      await commandsOf(site, reader).restores("a", `--key=${key} ${decrypt}`);
+    }
+
+    await using cluster = await startCluster(1, withV2, writer);
+    await using archiver = new Archiver([...cluster.flags, encrypt], {}, writer.command[1]);
+    await archiver.complete();
+    await work(cluster, seededRandom(1));
+    await archiver.complete();
+    const wanted = await stateOf(cluster.members[0]!);
+    await archiver.stop("SIGTERM");
+    const seed = await newSeed(cluster);
+    const restore = (...more: string[]) =>
+      startJobOf(reader.command[1]!, {}, "restore", ...seed.flags, "--cluster=ns/c", ...more).ended;
+    assert.notEqual((await restore()).code, 0, "the archive opens without its key");
+    const { code, log } = await restore(decrypt);
+    assert.equal(code, 0, log);
+    await seed.assertHas(wanted);
   });
 }

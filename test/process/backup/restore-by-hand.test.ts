@@ -10,6 +10,7 @@ import { commandLineOf } from "../../../rigs/machine/proc.ts";
 import { createMembers, etcd, type Member, quoin, released } from "../../../rigs/members/member.ts";
 import { restoreMember } from "../../../rigs/members/snapshots.ts";
 import { launchers } from "../../../rigs/programs.ts";
+import { latestRelease } from "../../../rigs/releases.ts";
 import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { until } from "../../../rigs/until.ts";
 
@@ -165,14 +166,14 @@ test("a restored member that dies while it installs its first snapshot starts ag
   assert.equal(await write(c), 65);
 });
 
-test("Quoin, its first release and etcd form a cluster from one snapshot", { skip }, async (t) => {
+test("Quoin, its latest release and etcd form a cluster from one snapshot", { skip }, async (t) => {
   const { folder, members, restore } = await cluster(t);
   const [a, b, c] = members;
   await restore(a, 3, "etcd");
   await restore(b, 3);
   await restore(c, 3);
   a.start({ program: realEtcd! });
-  b.start({ program: released(folder) });
+  b.start({ program: released(folder, latestRelease) });
   await ready([a, b]);
   assert.equal(await write(a), 5);
   c.start();

@@ -18,7 +18,7 @@ import {
 import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { firstRelease, latestRelease, releases } from "../../../rigs/releases.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
-import type { Client } from "../../../src/client/index.ts";
+import { Client } from "../../../src/client/index.ts";
 import { CompareResult } from "../../../src/core/mvcc/index.ts";
 import type { Revision } from "../../../src/core/types.ts";
 import { v2Prefix } from "../../../src/lib/keys/reserved-keys.ts";
@@ -87,27 +87,68 @@ async function upgradeFrom(commit: string): Promise<void> {
 }
 
 for (const commit of releases) {
-  test(`an upgrade starts after a rollback to ${commit}, which has added and removed rows`, {
-    skip,
-  }, async () => {
+  test(`the rows and passwords of ${commit} open after a kill`, { skip }, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-upgrade-"));
-    await using member = (await createMembers(quoin, folder.path, 1, flags))[0] as Member;
-    const written = new Map<string, string>();
-    for (const [turn, program] of [quoin, released(folder.path, commit), quoin].entries()) {
-      member.start({ program });
-      await member.ready();
-      using client = member.client();
-      for (const [key, value] of written) assert.equal(await client.kv.getText(key), value);
-      for (let i = 0; i < 30; i++) {
-        written.set(`${turn}/${i % 20}`, "v".repeat(i));
-        await client.kv.put(`${turn}/${i % 20}`, "v".repeat(i));
-      }
-      written.delete(`${turn}/0`);
-      const { header } = await client.kv.delete(`${turn}/0`);
-      await client.kv.compact(header!.revision, { physical: true });
-      await member.stop(turn === 0 ? "SIGTERM" : "SIGKILL");
-    }
+    const old = released(folder.path, commit);
+    await takeTurns(folder.path, [old, old, quoin]);
   });
+}
+
+test("the latest release opens our rows and passwords, and a second upgrade starts", {
+  skip,
+}, async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-upgrade-"));
+  await takeTurns(folder.path, [quoin, released(folder.path, latestRelease), quoin]);
+});
+
+/**
+ * Runs the programs one after another on one data directory. Each checks the rows and passwords of
+ * those before it, and adds its own. The first stops cleanly, so its data is in RocksDB's files. The
+ * others are killed.
+ */
+async function takeTurns(folder: string, programs: readonly Program[]): Promise<void> {
+  await using member = (await createMembers(quoin, folder, 1, flags))[0] as Member;
+  const written = new Map<string, string>();
+  const passwords = new Map<string, string>();
+  for (const [turn, program] of programs.entries()) {
+    member.start({ program });
+    await member.ready();
+    using client = member.client();
+    for (const [key, value] of written) assert.equal(await client.kv.getText(key), value);
+    if (turn === 0) await client.auth.roleAdd("root");
+    const user = turn === 0 ? "root" : `user-${turn}`;
+    passwords.set(user, `pässword ${turn}`);
+    await client.auth.userAdd(user, `pässword ${turn}`);
+    await client.auth.userGrantRole(user, "root");
+    await client.auth.enable();
+    await assertLogins(member, passwords);
+    for (let i = 0; i < 30; i++) {
+      written.set(`${turn}/${i % 20}`, "v".repeat(i));
+      await client.kv.put(`${turn}/${i % 20}`, "v".repeat(i));
+    }
+    written.delete(`${turn}/0`);
+    const { header } = await client.kv.delete(`${turn}/0`);
+    await client.kv.compact(header!.revision, { physical: true });
+    await member.stop(turn === 0 ? "SIGTERM" : "SIGKILL");
+  }
+}
+
+/** Only a member with authentication checks a password. Root then turns that off again. */
+async function assertLogins(member: Member, passwords: ReadonlyMap<string, string>): Promise<void> {
+  const login = (name: string, password: string): Client =>
+    new Client({
+      endpoints: [member.endpoint],
+      requestTimeoutMs: 60_000,
+      user: { name, password },
+    });
+  for (const [name, password] of passwords) {
+    using wrong = login(name, "wrong");
+    await assert.rejects(wrong.kv.get("key"), /authentication failed/);
+    using right = login(name, password);
+    await right.kv.get("key");
+  }
+  using root = login("root", passwords.get("root")!);
+  await root.auth.disable();
 }
 
 test("v3 keys that the first release stored under v2's prefix are reported, and no request reaches them", {

@@ -13,11 +13,10 @@ import {
   type Program,
   quoin,
   released,
-  releasedEntry,
 } from "../../../rigs/members/member.ts";
 import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { launchers } from "../../../rigs/programs.ts";
-import { releaseBeforeQuotas } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { makeSnapshot } from "../../../rigs/storage/made-snapshot.ts";
 import { until } from "../../../rigs/until.ts";
 
@@ -185,8 +184,8 @@ test("etcd and an older release get etcd's file from a leader that could send it
   skip: lacksHistory() || (real === undefined && "real etcd needs Go to build"),
 }, async (t) => {
   const { folder, member, restored } = await machine(t);
-  const entry = releasedEntry(folder, releaseBeforeQuotas);
-  const older: Program = { name: "older", command: [quoin.command[0], entry, "server"] };
+  // It takes tables, but only with an index checkpoint of format 1.
+  const older = released(folder, commitOf["0.3"]);
   for (const program of [older, real as Program]) {
     const leader = await restored(quoin, `leader-of-${program.name}`, launchers);
     const learner = await member(program, program.name, leader);

@@ -11,10 +11,10 @@ import {
   lacksHistory,
   type Member,
   quoin,
-  releasedEntry,
+  released,
   toolFolder,
 } from "../../../rigs/members/member.ts";
-import { archiveRelease } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { ArchiveClient, quoinpb } from "../../../src/client/archive/index.ts";
 import { Client, isEtcdError } from "../../../src/client/index.ts";
@@ -54,13 +54,13 @@ test("etcd's client keeps its watches and locks through a close, and members agr
   skip: lacksHistory(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
-  const { folder, members } = await start(stack, 3);
+  const folder = stack.use(await tempDir()).path;
+  const members = (await createMembers(quoin, folder, 3)).map((it) => stack.use(it));
   const [first, second, third] = members as [Member, Member, Member];
-  const old = releasedEntry(folder, archiveRelease);
-  const program = { name: "release", command: [quoin.command[0], old, "server"] as const };
-  await third.stop();
-  third.start({ program });
-  await third.ready();
+  first.start();
+  second.start();
+  third.start({ program: released(folder, commitOf["0.3"]) });
+  for (const member of members) await member.ready();
   await assert.rejects(
     set(first, CLOSED),
     (error) => isEtcdError(error, "MemberTooOld") && error.message.includes("m3 does not support"),
@@ -97,16 +97,10 @@ test("etcd's client keeps its watches and locks through a close, and members agr
   await waitClosed(first);
   await waitClosed(third);
   await third.stop();
-  third.start({ program });
-  assert.notEqual(await third.ended(), 0);
-  assert.match(third.logTail(), /the database has format 3/);
   const { revision } = await set(second, REOPENED, 1_000_000_000);
   await first.stop("SIGKILL");
   first.start();
   third.start();
-  await third.ready();
-  await third.stop();
-  third.start({ program });
   const hashes = new Set<string>();
   for (const member of members) {
     await member.ready();

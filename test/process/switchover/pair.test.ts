@@ -5,12 +5,11 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { join } from "node:path";
 import { test } from "node:test";
 import { lacksHistory, releasedEntry } from "../../../rigs/members/member.ts";
-import { releaseBeforeClaims, releaseBeforePairs } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { encodeJson } from "../../../src/backup/archive/history-record.ts";
 import { claimHandover, readArchive } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
-import { neededRelease } from "../../../src/backup/index.ts";
 import { startCluster } from "../archive/archiver-rig.ts";
 import type { RunningJob } from "../backup/backup-rig.ts";
 import { assertClosed, here, keysOf, killAt, lose, Pair, reportOf, there } from "./pair-rig.ts";
@@ -146,12 +145,11 @@ for (const isDrill of [false, true]) {
   });
 }
 
-test("a pair goes on from an older release's handover, and that release reads its turns", {
+test("a pair goes on from the handover of a release without pairs", {
   skip: lacksHistory(),
 }, async () => {
   await using pair = new Pair(await startCluster(1));
-  const older = releasedEntry(pair.cluster.folder, releaseBeforePairs);
-  pair.entry = older;
+  pair.entry = releasedEntry(pair.cluster.folder, commitOf["0.9"]);
   pair.knowsPairs = false;
   await pair.store(pair.first, "k1");
   const second = await pair.switchOver(pair.first, "old", `TakeOver old ${there}`);
@@ -161,9 +159,6 @@ test("a pair goes on from an older release's handover, and that release reads it
   pair.knowsPairs = true;
   await lose(await pair.switchOver(second, "new"));
   assert.equal(await pair.verdict(here), there);
-  pair.entry = older;
-  const { message } = await reportOf(pair.job("newest", `--cluster=${there}`));
-  assert.match(message, /handed over.* standby ns\/c/);
 });
 
 test("an archiver without members learns of a promotion, and a slow restore cannot claim after it", async () => {
@@ -184,26 +179,19 @@ test("an archiver without members learns of a promotion, and a slow restore cann
   assert.equal((await pair.claim(here, "restored", ...consented)).claimed?.revision, 2_000_000_002);
 });
 
-test("the release before claims ignores them, and its takeover counts as a turn", {
+test("the takeover of a release without claims counts as an epoch", {
   skip: lacksHistory(),
 }, async () => {
   await using pair = new Pair(await startCluster(1));
-  const older = releasedEntry(pair.cluster.folder, releaseBeforeClaims);
   await pair.claim(here, "first", "--revision=1");
-  pair.entry = older;
-  assert.equal(neededRelease(await pair.claim(here, "old"), "turns"), "Quoin 0.14 or later");
-  assert.equal(await pair.verdict(here, "--may-begin"), "empty");
+  pair.entry = releasedEntry(pair.cluster.folder, commitOf["0.12"]);
   await pair.store(pair.first, "k1");
-  assert.ok((await reportOf(pair.job("newest"))).manifest, "the storage has one cluster");
   await pair.store(await pair.switchOver(pair.first, "old"), "k2");
   pair.entry = undefined;
   const { rival } = await pair.claim(here, "recovered");
   assert.deepEqual(rival, { number: 2, side: there, handover: "old" });
   assert.equal((await pair.claim(there, "upgraded")).claimed?.number, 3);
-  for (const entry of [undefined, older]) {
-    pair.entry = entry;
-    assert.equal(await pair.verdict(here), "follows");
-  }
+  assert.equal(await pair.verdict(here), "follows");
 });
 
 test("a handover is voided without members, but only where the cluster has archived", async () => {

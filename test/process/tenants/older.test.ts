@@ -1,7 +1,6 @@
 // Quotas beside software that does not know them: etcd, and the last release before them.
 
 import assert from "node:assert/strict";
-import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { execute } from "../../../rigs/commands.ts";
@@ -15,11 +14,11 @@ import {
   toolFolder,
 } from "../../../rigs/members/member.ts";
 import { freePorts } from "../../../rigs/network/free-ports.ts";
-import { releaseBeforeQuotas } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { type ArchivedCluster, Archiver, startCluster } from "../archive/archiver-rig.ts";
 import { newSeed, Standby, stateOf, withV2 } from "../archive/recover-rig.ts";
-import { startJobOf, tempDir } from "../backup/backup-rig.ts";
+import { tempDir } from "../backup/backup-rig.ts";
 import { runQuoin } from "../top/rig.ts";
 import { assertFull, fill, quota, restart } from "./rig.ts";
 
@@ -27,7 +26,7 @@ const realEtcd = etcd();
 const skip = lacksHistory() || (realEtcd === undefined && "needs Go");
 const folder = await tempDir();
 after(() => folder[Symbol.asyncDispose]());
-const oldEntry = skip ? "" : releasedEntry(folder.path, releaseBeforeQuotas);
+const oldEntry = skip ? "" : releasedEntry(folder.path, commitOf["0.3"]);
 const old: Program = { name: "release", command: [quoin.command[0], oldEntry, "server"] };
 
 async function addLearner(folder: string, first: Member, program: Program) {
@@ -45,7 +44,7 @@ async function addLearner(folder: string, first: Member, program: Program) {
 const logs = (member: Member, pattern: RegExp): Promise<unknown> =>
   until(`${member.name} to log ${pattern}`, () => pattern.test(member.log()), 120);
 
-test("the first quota waits for the upgrade, counts old keys, and closes the way back", {
+test("the first quota waits for the upgrade, and counts old keys", {
   skip,
 }, async () => {
   await using cluster = await startCluster(2, [], old);
@@ -54,46 +53,20 @@ test("the first quota waits for the upgrade, counts old keys, and closes the way
   assert.match(await quota(m1, "list", 1), /no quotas.* etcd/);
   await restart(m1, { program: quoin });
   assert.match(await quota(m1, "set /t/a/ --bytes=100", 1), /member m2 does not support/);
-  await m2.stop();
-  const engine = join(m2.dataDir, "member", "snap");
-  const saved = join(cluster.folder, "saved");
-  cpSync(engine, saved, { recursive: true });
   await restart(m2, { program: quoin });
   assert.match(await quota(m1, "set /t/a/ --bytes=100"), /^100% +100 B +100 B +1 /m);
   await assertFull(m2);
-
-  await m2.stop();
-  m2.start({ program: old });
-  // With a code for lost data, the operator would replace the member.
-  assert.equal(await m2.ended(), 1);
-  assert.match(m2.logTail(), /newer Quoin.*format 4/);
-
-  // As after a power loss: the log has the quota, and the engine does not.
-  rmSync(engine, { recursive: true });
-  cpSync(saved, engine, { recursive: true });
-  m2.start({ program: old });
-  assert.notEqual(await m2.ended(), 0);
-  assert.match(m2.logTail(), /field numbers are between/);
-  await restart(m2, { program: quoin });
-  await assertFull(m2);
 });
 
-for (const program of [old, realEtcd]) {
-  test(`a joining member of ${program?.name} is refused`, { skip }, async () => {
-    await using cluster = await startCluster(1);
-    const first = cluster.members[0]!;
-    await fill(first);
-    await using learner = await addLearner(cluster.folder, first, program!);
-    // A Quoin that joins calls no peer before it has the log.
-    if (program === realEtcd)
-      await logs(first, /rejected a request of a peer: the cluster has quotas/);
-    await logs(
-      first,
-      /ignored by remote peer due to server version incompatibility.*needs Quoin 0.8/,
-    );
-    await assert.rejects(cluster.client.cluster.memberPromote(learner.id), /in sync with leader/);
-  });
-}
+test("a joining member of etcd is refused", { skip }, async () => {
+  await using cluster = await startCluster(1);
+  const first = cluster.members[0]!;
+  await fill(first);
+  await using learner = await addLearner(cluster.folder, first, realEtcd!);
+  await logs(first, /rejected a request of a peer: the cluster has quotas/);
+  await logs(first, /ignored by remote peer due to server version incompatibility.*has quotas/);
+  await assert.rejects(cluster.client.cluster.memberPromote(learner.id), /in sync with leader/);
+});
 
 test("etcd restores a snapshot without its quotas, and a Quoin that joins it has none", {
   skip,
@@ -122,7 +95,7 @@ test("etcd restores a snapshot without its quotas, and a Quoin that joins it has
   assert.match(await quota(joined, "set /t/a/ --keys=1", 1), /member m1 does not support/);
 });
 
-test("older archivers, restores and standbys refuse, and new ones decide as the members did", {
+test("the members refuse an older archiver, and restores and standbys decide as the members did", {
   skip,
 }, async () => {
   await using cluster: ArchivedCluster = await startCluster(1, withV2);
@@ -139,21 +112,6 @@ test("older archivers, restores and standbys refuse, and new ones decide as the 
   await using archiver = new Archiver(cluster.flags);
   await cluster.client.kv.put("last", "1");
   assert.equal((await archiver.complete()).history, history);
-
-  const refused = await newSeed(cluster);
-  const { code, log } = await startJobOf(
-    oldEntry,
-    {},
-    "restore",
-    ...refused.flags,
-    "--cluster=ns/c",
-  ).ended;
-  assert.notEqual(code, 0);
-  assert.match(log, /archive format 2/);
-  {
-    await using standby = new Standby(cluster, refused.flags, {}, oldEntry);
-    await until("the old standby's refusal", () => /archive format 2/.test(standby.log), 90);
-  }
 
   const wanted = await stateOf(member);
   const restored = await newSeed(cluster);

@@ -9,14 +9,14 @@ import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { lacksHistory, Member, quoin, released } from "../../../rigs/members/member.ts";
 import { freePorts } from "../../../rigs/network/free-ports.ts";
-import { releases } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { authority, clientTls, leaf, writeMemberTls } from "../../../rigs/tls/certificates.ts";
 import { until } from "../../../rigs/until.ts";
 import { PermissionType } from "../../../src/client/index.ts";
 import { peerServiceName } from "../../../src/operator/cluster/objects/index.ts";
 import { runKubectl, runQuoin, topOf, wholeSpan } from "./rig.ts";
 
-const releaseBeforeLabelKey = releases[6];
+const releaseBeforeLabelKey = commitOf["0.16"];
 
 const stack = new AsyncDisposableStack();
 after(() => stack.disposeAsync());

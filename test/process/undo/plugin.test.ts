@@ -5,7 +5,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { lacksHistory, quoin, releasedEntry } from "../../../rigs/members/member.ts";
-import { archiveRelease } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { createClock } from "../../../src/io/index.ts";
 import {
   labelComponent,
@@ -152,7 +152,7 @@ test("authors and exports come through the Job, and an old image is named", {
     assert.match(stdout, /0 added, 0 changed, 0 deleted/);
   }
 
-  const old = `${quoin.command[0]} ${releasedEntry(site.folder, archiveRelease)}`;
+  const old = `${quoin.command[0]} ${releasedEntry(site.folder, commitOf["0.3"])}`;
   for (const line of [undo, `export orders ${site.folder}/old.db ${stored} --from=${good}`]) {
     assert.match((await plugin(site, line, 1, old)).output, /too old.*Quoin 0.8/);
   }

@@ -2,7 +2,7 @@
 
 import { released } from "../../../rigs/members/member.ts";
 import { seededRandom } from "../../../rigs/random.ts";
-import { releaseBeforeIds } from "../../../rigs/releases.ts";
+import { commitOf } from "../../../rigs/releases.ts";
 import { messageOf } from "../../../src/lib/caught.ts";
 import { followAdvice } from "./advice.ts";
 import { type Draw, drawFlags, type Flags, type SaveFlags, type Setting } from "./flags.ts";
@@ -83,7 +83,8 @@ export async function walk(options: WalkOptions): Promise<World["counts"]> {
   const model = new Model({ hasFixedLabels: setting === "fixed", hasIds: source !== "etcd" });
   await using world = new World();
   const jobs = new Jobs(world, flags, isExact ? model : undefined);
-  if (source === "upgraded") world.release = released(world.site.folder, releaseBeforeIds);
+  // The last release whose data has no ID, and whose backups record no line.
+  if (source === "upgraded") world.release = released(world.site.folder, commitOf["0.9"]);
   for (const name of "ABC") await world.addMachine(name);
   let home = world.machines[0]!;
   const opening: StepName[] = source === "upgraded" ? ["wipe", "write", "upgrade"] : ["wipe"];

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { root } from "../../../../rigs/checkout.ts";
 import { lacksHistory, toolFolder, unpack } from "../../../../rigs/members/member.ts";
-import { releaseBeforeTrust } from "../../../../rigs/releases.ts";
+import { commitOf } from "../../../../rigs/releases.ts";
 import type { Case } from "./cases.ts";
 import { Judge } from "./judge.ts";
 import { loadQuoin, startGo } from "./programs.ts";
@@ -19,7 +19,8 @@ export const needsOracles = { skip: goFolder === undefined ? "needs Go" : lacksH
 export async function assertAgreement(t: TestContext, cases: readonly Case[]): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-drawn-"));
   using go = startGo(goFolder!);
-  const release = await loadQuoin(unpack(releaseBeforeTrust, folder.path));
+  // The last release in which OpenSSL alone judges certificates.
+  const release = await loadQuoin(unpack(commitOf["0.12"], folder.path));
   const judge = new Judge({ go, release, quoin: await loadQuoin(root) }, folder.path);
   const faults: string[] = [];
   for (const drawn of cases) faults.push(...(await judge.faultsOf(drawn)));
