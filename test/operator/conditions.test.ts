@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
-import { conditionOf } from "../../src/operator/types/index.ts";
+import { conditionOf, render } from "../../src/operator/types/index.ts";
 import { manifest } from "./backup/records.ts";
 import { playRestore, requestNamed } from "./recovery/restores.ts";
 import { digestOf, reconcile, run } from "./story.ts";
@@ -82,7 +82,7 @@ test("a brief outage changes no condition, and does not delay the incident", () 
   assert.equal(after(world, 1), "Degraded Reconciling");
   world.nowMs += 5_000;
   assert.match(
-    reconcile(world).plan.problem?.message ?? "",
+    render(reconcile(world).plan.problem?.message ?? ""),
     /To consent/,
     "in the write that opens it",
   );

@@ -11,6 +11,7 @@ import { orUndefined, timeText } from "../runtime/index.ts";
 import {
   type EtcdRole,
   type EtcdUser,
+  render,
   resourceOf,
   resources,
   summaryConditions,
@@ -129,5 +130,5 @@ export async function reportSummary(
   await orUndefined(api.replaceStatus(resourceOf(subject.kind), { ...subject, status }, signal));
   if (summary.state !== "Stalled") return;
   const { reason, message: note } = summary;
-  events.record(subject, { type: "Warning", reason, action: "Wait", note });
+  events.record(subject, { type: "Warning", reason, action: "Wait", note: render(note) });
 }

@@ -31,6 +31,7 @@ import {
   explainStop,
   isControlledBy,
   type KubeObject,
+  render,
   resources,
   type UserSummary,
   withCause,
@@ -230,7 +231,7 @@ export class AuthController implements KindController<EtcdCluster> {
         const text = withCause(`${note} has failed`, messageOf(error).slice(0, 800));
         logger.warn("step failed", { step: step.kind, detail: text });
         const reason = "StepFailed";
-        events.record(subject, { type: "Warning", reason, action: step.kind, note: text });
+        events.record(subject, { type: "Warning", reason, action: step.kind, note: render(text) });
         return reconciling(reason, text);
       }
     }

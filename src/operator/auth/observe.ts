@@ -68,6 +68,7 @@ import {
   resources,
   type Secret,
   type V1JobSpec,
+  withCause,
 } from "../types/index.ts";
 import type { AuthMemory } from "./memory.ts";
 import {
@@ -126,7 +127,7 @@ export async function listResources(
   } catch (error) {
     if (!isNotFound(error) && !isForbidden(error)) throw error;
     const message = explainStop(
-      `the operator cannot list EtcdUsers and EtcdRoles. Cause: ${messageOf(error)}`,
+      withCause("the operator cannot list EtcdUsers and EtcdRoles", messageOf(error)),
       "apply this operator's install.yaml, or helm upgrade",
     );
     return { users: [], roles: [], listProblem: { reason: "DefinitionOutdated", message } };

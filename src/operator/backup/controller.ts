@@ -30,6 +30,7 @@ import {
   isSameButArchive,
   type KubeObject,
   readyOrReconcilingCondition,
+  render,
   resourceOf,
   resources,
 } from "../types/index.ts";
@@ -304,7 +305,7 @@ function notify(
 ): void {
   const { type, reason, message } = notice;
   logger.info("backup event", { reason, detail: message });
-  options.events.record(about, { type, reason, action: "Backup", note: message });
+  options.events.record(about, { type, reason, action: "Backup", note: render(message) });
 }
 
 async function reportRefusal<T extends KubeObject>(

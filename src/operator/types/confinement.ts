@@ -5,7 +5,7 @@
  */
 
 import { lifeOf } from "./cluster/life.ts";
-import { explainStop } from "./conditions/remedy.ts";
+import { explainStop, type Message } from "./conditions/message.ts";
 import type { IssuerRef } from "./generated/spec.ts";
 import type { ClusterGrant, EtcdClusterStatus } from "./generated/status.ts";
 
@@ -100,7 +100,7 @@ export function mayUse(
   return grants.some(({ field, value }) => field === grant.field && value === grant.value);
 }
 
-export const issuerRefusal = (grant: ClusterGrant): string =>
+export const issuerRefusal = (grant: ClusterGrant): Message =>
   explainStop(
     `the operator may not order certificates from ${grant.value}`,
     `name an Issuer of this namespace in the cluster's spec.${grant.field}`,

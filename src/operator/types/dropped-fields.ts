@@ -9,7 +9,8 @@ import type { KubeObject } from "../runtime/objects.ts";
 import { annotationTargeted, hasTarget } from "./backup/archive.ts";
 import { annotationEncrypted, type EtcdBackupSchedule } from "./backup/backup.ts";
 import { conditionOf } from "./conditions/conditions.ts";
-import { advise, explain } from "./conditions/remedy.ts";
+import { explain, type Message } from "./conditions/message.ts";
+import { advise } from "./conditions/remedy.ts";
 
 interface NewerField {
   /** The first version whose CRDs have the field. */
@@ -97,7 +98,7 @@ export function evidenceOfField(object: KubeObject, field: Field): string | unde
 }
 
 /** The advice for an object that was given one of these fields and has lost it. */
-export function droppedAdvice(object: KubeObject, ...fields: Field[]): string | undefined {
+export function droppedAdvice(object: KubeObject, ...fields: Field[]): Message | undefined {
   for (const field of fields) {
     const evidence = has(object, field) ? undefined : evidenceOfField(object, field);
     if (evidence === undefined) continue;
@@ -117,7 +118,7 @@ export function droppedAdvice(object: KubeObject, ...fields: Field[]): string | 
  * `standby` or `pair`. Without the target it would restore another state. Without the other two it
  * would start a second cluster that serves.
  */
-export const droppedRestoreFieldAdvice = (object: KubeObject): string | undefined =>
+export const droppedRestoreFieldAdvice = (object: KubeObject): Message | undefined =>
   droppedAdvice(object, "the source's target", "spec.bootstrap.restore.standby", "spec.pair");
 
 /**

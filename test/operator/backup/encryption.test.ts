@@ -11,7 +11,7 @@ import {
   finalBackupFinalizer,
 } from "../../../src/operator/cluster/objects/index.ts";
 import { planFinalBackup } from "../../../src/operator/cluster/plan/final-backup.ts";
-import { type EtcdBackupSchedule, optionsOf } from "../../../src/operator/types/index.ts";
+import { type EtcdBackupSchedule, optionsOf, render } from "../../../src/operator/types/index.ts";
 import { planBackup, planSchedule } from "../status/checked-plans.ts";
 import {
   ago,
@@ -191,6 +191,6 @@ test("a lock reaches the Job, and a deletion leaves the artifact until the lock 
   };
   const { step, notice } = deletion(ago(-5));
   assert.deepEqual(step, { kind: "hold", hasFinalizer: false });
-  assert.match(notice?.message ?? "", new RegExp(`delete it by hand after ${ago(-5)}`));
+  assert.match(render(notice?.message ?? ""), new RegExp(`delete it by hand after ${ago(-5)}`));
   assert.equal(deletion(ago(5)).step?.kind, "create");
 });

@@ -10,6 +10,7 @@ import {
   type EtcdCluster,
   type EtcdClusterStatus,
   optionsOf,
+  render,
 } from "../../../src/operator/types/index.ts";
 import { ago, backup, cluster, schedule } from "./records.ts";
 
@@ -38,26 +39,26 @@ test("a refused finalizer is reported, and the cluster does not count as ready",
   const after = refused?.("forbidden");
   assert.equal(after?.step, undefined);
   assert.equal(after?.status?.finalBackup?.ready, false);
-  assert.match(after?.notice?.message ?? "", /: forbidden\n.*patch etcdclusters/);
+  assert.match(render(after?.notice?.message ?? ""), /: forbidden\n.*patch etcdclusters/);
 });
 
 test("the schedule of another cluster is not used", () => {
   const other = schedule({ clusterRef: { name: "other" } });
   const { step, notice } = plan({ cluster: deleted(), schedule: other });
   assert.equal(step, undefined);
-  assert.match(notice?.message ?? "", /nightly .*EtcdCluster other/);
+  assert.match(render(notice?.message ?? ""), /nightly .*EtcdCluster other/);
 });
 
 test("the deletion of a hibernated cluster wakes it, unless it is paused or has no schedule", () => {
   for (const phase of ["Stopping", "Hibernated", "Waking"] as const) {
     const cluster = deleted({ hibernation: { phase, since: ago(2) } });
     assert.deepEqual(plan({ cluster, schedule: schedule() }), { wakes: true });
-    assert.match(plan({ cluster }).notice?.message ?? "", /nightly does not exist/);
+    assert.match(render(plan({ cluster }).notice?.message ?? ""), /nightly does not exist/);
     const paused = { ...cluster, spec: { ...cluster.spec, paused: true } };
     const { step, wakes, notice } = plan({ cluster: paused, schedule: schedule() });
     assert.deepEqual([step, wakes], [undefined, undefined]);
     assert.match(
-      notice?.message ?? "",
+      render(notice?.message ?? ""),
       /remove spec.paused.*remove spec.finalBackup \(this loses /s,
     );
   }

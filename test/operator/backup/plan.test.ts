@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ObservedBackup, reduceJob } from "../../../src/operator/backup/observe/observe.ts";
-import type { Job, Pod } from "../../../src/operator/types/index.ts";
+import { type Job, type Pod, render } from "../../../src/operator/types/index.ts";
 import { planBackup } from "../status/checked-plans.ts";
 import { ago, backup, cluster, failure, job, manifest, nowMs, success } from "./records.ts";
 
@@ -71,7 +71,7 @@ test("planBackup() warns that a backup without a quorum may lack writes", () => 
   const { status, notice } = plan({ job: job({ state: "complete", report }) });
   assert.equal(status.possiblyStale, true);
   assert.equal(notice?.type, "Warning");
-  assert.match(notice?.message ?? "", /Keep older backups/);
+  assert.match(render(notice?.message ?? ""), /Keep older backups/);
 });
 
 test("planBackup() passes on the Job's warning, with fields in place of flags", () => {
@@ -88,7 +88,10 @@ test("planBackup() names a problem of retention once, whether or not the warning
   for (const more of [{}, { warning: "Retention did not finish: It is locked." }]) {
     const report = { ...success({}), pruned, ...more };
     const { notice } = plan({ job: job({ state: "complete", report }) });
-    assert.deepEqual([notice?.type, notice?.message.match(/is locked/g)?.length], ["Warning", 1]);
+    assert.deepEqual(
+      [notice?.type, render(notice?.message ?? "").match(/is locked/g)?.length],
+      ["Warning", 1],
+    );
   }
 });
 
@@ -155,7 +158,10 @@ test("planBackup() keeps a finalizer only for deletionPolicy Delete, and removes
   const failed = job({ state: "failed", report: failure("AccessDenied") });
   const left = plan({ backup: going, deleteJob: failed });
   assert.deepEqual(left.step, { kind: "hold", hasFinalizer: false });
-  assert.match(left.notice?.message ?? "", /s3:\/\/b\/p.*was not deleted.*it was AccessDenied/s);
+  assert.match(
+    render(left.notice?.message ?? ""),
+    /s3:\/\/b\/p.*was not deleted.*it was AccessDenied/s,
+  );
   const old = backup(spec, stored, { ...held, deletionTimestamp: ago(1) });
   assert.deepEqual(plan({ backup: old }).step, { kind: "hold", hasFinalizer: false });
 });
@@ -168,7 +174,7 @@ test("planBackup() deletes no artifact that a running restore uses", () => {
   const late = backup(spec, stored, { ...held, deletionTimestamp: ago(1) });
   const { step, notice } = plan({ backup: late, inUse });
   assert.deepEqual(step, { kind: "hold", hasFinalizer: false });
-  assert.match(notice?.message ?? "", /was not deleted.*EtcdRestore r1 is using it/s);
+  assert.match(render(notice?.message ?? ""), /was not deleted.*EtcdRestore r1 is using it/s);
   const other = [{ uri: "s3://b/p/shop/demo/other.db", by: "EtcdRestore r1" }];
   assert.equal(plan({ backup: backup(spec, stored, doomed), inUse: other }).step?.kind, "create");
 });

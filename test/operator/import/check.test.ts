@@ -11,6 +11,7 @@ import {
   conditionOf,
   type Labels,
   type NetworkPolicy,
+  render,
   type StatefulSet,
 } from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
@@ -123,7 +124,7 @@ test("the check refuses a certificate that works only with etcd", needsOpenssl, 
   w.observe = () => observed;
   const { problem } = reconcile(w).plan;
   assert.equal(problem?.reason, "ImportRefused");
-  assert.match(problem.message, /Secret own.*CN=weak.*1024 bits/s);
+  assert.match(render(problem.message), /Secret own.*CN=weak.*1024 bits/s);
 });
 
 test("a failed check of the peer ports stays reported until it passes", () => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conflictMessage } from "../../../src/operator/restore/plan/pre-flight.ts";
-import { conditionOf } from "../../../src/operator/types/index.ts";
+import { conditionOf, render } from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
 import { MixedWorld, oldSelector } from "./mixed-world.ts";
 import {
@@ -60,7 +60,7 @@ test("a take-over that waits for something else reads no keys", () => {
   linger(w);
   const { needsHashes, message } = reconcile(w).plan;
   assert.deepEqual([needsHashes, newVoters(w)], [true, []]);
-  assert.match(message, /a member: timed out/);
+  assert.match(render(message), /a member: timed out/);
 });
 
 test("the first comparison names an old member that is down", () => {
@@ -79,7 +79,7 @@ test("no keys are read while a third member starts, and they are compared afterw
   drive(w, () => w.sets.size === 2);
   w.unhashed = true;
   const { needsHashes, message } = reconcile(w).plan;
-  assert.equal(needsHashes, undefined, message);
+  assert.equal(needsHashes, undefined, render(message));
   linger(w);
   assert.deepEqual([reconcile(w).plan.needsHashes, newVoters(w)], [true, []]);
 });
@@ -205,7 +205,7 @@ test("hibernation, restores and recovery are off until the last old member has l
   w.edit({ hibernation: { enabled: true } });
   drive(w, () => newVoters(w).length === 1);
   assert.match(
-    conflictMessage({} as Parameters<typeof conflictMessage>[0], w.cluster) ?? "",
+    render(conflictMessage({} as Parameters<typeof conflictMessage>[0], w.cluster) ?? ""),
     /wait until the import/,
   );
   w.crashed.add("etcd-0").add("etcd-1");

@@ -1,7 +1,7 @@
 // Drives an import in the model.
 
 import assert from "node:assert/strict";
-import { conditionOf } from "../../../src/operator/types/index.ts";
+import { conditionOf, render } from "../../../src/operator/types/index.ts";
 import { reconcile, stepText } from "../story.ts";
 import { MixedWorld } from "./mixed-world.ts";
 
@@ -22,7 +22,11 @@ export function tick(w: MixedWorld): string {
   const { plan } = reconcile(w);
   w.obey();
   w.tick();
-  return plan.step ? stepText(plan.step) : plan.action ? (plan.message.split(":")[0] ?? "") : "";
+  return plan.step
+    ? stepText(plan.step)
+    : plan.action
+      ? (render(plan.message).split(":")[0] ?? "")
+      : "";
 }
 
 export function drive(w: MixedWorld, isDone: (w: MixedWorld) => boolean, tolerance = 0): string[] {

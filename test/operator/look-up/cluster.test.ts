@@ -140,7 +140,7 @@ test("a refusal names fields and the plugin's command, and starts no empty clust
   world.result = { state: "failed", report: { ...failure("AmbiguousSource"), message } };
   run(world);
   const said =
-    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db\nSee kubectl quoin backup list, not --cluster-id.";
+    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db. See kubectl quoin backup list, not --cluster-id.";
   assert.ok(world.problem.includes(said), world.problem);
   assert.deepEqual([world.volumes.size, world.cluster.status?.startedEmpty], [0, undefined]);
 });
@@ -158,7 +158,7 @@ test("the warnings of the lookup and of the seed Job become Events, and the last
     assert.deepEqual(warnings.flat(), ["Cannot list.", ofSeed]);
     const notes = [...new Set(["Cannot list", ofSeed.slice(0, -1)])].join(". ");
     const { message = "" } = world.cluster.status?.transition ?? {};
-    assert.ok(message.endsWith(`the same on all. ${notes}`), message);
+    assert.ok(message.endsWith(`the same on all\n${notes}.`), message);
   }
 });
 

@@ -13,13 +13,14 @@ import {
 import { withMountWarnings } from "../../../src/operator/cluster/observe/workloads/mounts.ts";
 import { reducePod } from "../../../src/operator/cluster/observe/workloads/reduce.ts";
 import { plan } from "../../../src/operator/cluster/plan/index.ts";
-import type {
-  EtcdCluster,
-  EtcdClusterSpec,
-  EtcdClusterStatus,
-  JobSettings,
-  Pod,
-  V1PodSpec,
+import {
+  type EtcdCluster,
+  type EtcdClusterSpec,
+  type EtcdClusterStatus,
+  type JobSettings,
+  type Pod,
+  render,
+  type V1PodSpec,
 } from "../../../src/operator/types/index.ts";
 import { playRestore } from "../recovery/restores.ts";
 import { defaultImage, reconcile, run } from "../story.ts";
@@ -179,7 +180,7 @@ test("containers too long for the volume's record stop the plan", () => {
   const containers = [container("a", { args: ["x".repeat(70_000)] })];
   const { problem } = reconcile(new World("a", { ...base, pod: { containers } })).plan;
   assert.equal(problem?.reason, "InvalidSpec");
-  assert.match(problem.message, /\b65536 bytes.*ConfigMap/);
+  assert.match(render(problem.message), /\b65536 bytes.*ConfigMap/);
 });
 
 test("a restore in place fails when its Job has been refused for half an hour", () => {

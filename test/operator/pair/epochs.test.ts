@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { forgetRecords } from "../../../src/backup/catalog/record-cache.ts";
 import { withClusterProblem } from "../../../src/operator/restore/plan/types.ts";
-import { consentFor, editRemedy } from "../../../src/operator/types/index.ts";
+import { consentFor, editRemedy, render } from "../../../src/operator/types/index.ts";
 import { describePair, handoverWork } from "../../../src/plugin/status/handover.ts";
 import { harm } from "../recovery/losses.ts";
 import { type Side, sides } from "./bucket.ts";
@@ -435,7 +435,10 @@ test("a restore that a promotion has overtaken shows the choices in its EtcdRest
   await pair.wait(30);
   const shown = withClusterProblem("validating", site.cluster, site.cluster.status?.transition);
   assert.equal(site.cluster.status?.transition?.phase, "Validating");
-  assert.ok(shown.includes(pair.advised(a, "follow") ?? assert.fail(pair.report)), shown);
+  assert.ok(
+    render(shown).includes(pair.advised(a, "follow") ?? assert.fail(pair.report)),
+    render(shown),
+  );
   pair.consent(b, pair.advised(a, "follow"));
   await pair.wait(90);
   await pair.assertServedBy(b);

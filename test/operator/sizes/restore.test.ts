@@ -10,7 +10,7 @@ import type { Facts } from "../../../src/operator/cluster/plan/facts/facts.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
 import { podProblem } from "../../../src/operator/cluster/plan/pod-waits.ts";
 import type { KubeApi } from "../../../src/operator/runtime/index.ts";
-import type { EtcdClusterSpec, Job } from "../../../src/operator/types/index.ts";
+import { type EtcdClusterSpec, type Job, render } from "../../../src/operator/types/index.ts";
 import { manifest } from "../backup/records.ts";
 import { requestNamed } from "../recovery/restores.ts";
 import { told } from "../retire/rig.ts";
@@ -146,7 +146,7 @@ test("only data that surely does not fit is refused, with the fields that bound 
   ] as const) {
     const { cluster } = new World("a", { ...small, ...spec });
     assert.equal(
-      sizeRefusal(cluster, sizes)?.message.split("To go on, ")[1],
+      render(sizeRefusal(cluster, sizes)?.message ?? "").split("To go on, ")[1],
       advice,
       JSON.stringify([spec, sizes]),
     );
@@ -161,5 +161,5 @@ test("a restore's refused pod names job.resources", async () => {
   const api = { list: async () => ({ items }) } as unknown as KubeApi;
   const fault = await findPodFault({ sets: [], jobs, pods: [], volumes: [] }, 0, { api });
   const { message = "" } = podProblem({ observed: { podFault: fault } } as Facts) ?? {};
-  assert.match(message, /exceeded quota.*job\.resources/s);
+  assert.match(render(message), /exceeded quota.*job\.resources/s);
 });

@@ -7,11 +7,14 @@ import type { Plan } from "../../../src/operator/cluster/plan/index.ts";
 import {
   type EtcdCluster,
   firstLine,
-  namesLoss,
+  type Message,
   type Remedy,
   remedyText,
+  render,
 } from "../../../src/operator/types/index.ts";
 
+/** The test reads the rendered text, as a user does. */
+const namesLoss = (text: string): boolean => /\(this loses |accept the loss of /.test(text);
 const summaryLengthMax = 200;
 const verbs =
   "add|apply|check|choose|correct|create|delete|find|fix|give|let|look|make|move|name|put|raise|remove|replace|restore|run|set|shorten|upgrade|use|wake";
@@ -25,6 +28,7 @@ const choicesOf = (message: string): string[] => message.match(/^- .*(\n {2}.*)*
 /** The first rule that the message breaks. */
 export function brokenRule(message: string): string | undefined {
   const summary = firstLine(message);
+  if (message.includes("[object Object]")) return "a message was not rendered";
   if (/\. [A-Z]/.test(summary)) return "the first line has several sentences";
   if (summary.length > summaryLengthMax) return "the first line is too long";
   if (order.test(summary) || /(?<!the last )kubectl /.test(summary))
@@ -61,10 +65,10 @@ export function checkMessage({
   message = "",
 }: {
   reason?: string;
-  message?: string;
+  message?: Message;
 }): void {
-  const broken = brokenRule(message);
-  if (broken !== undefined) assert.fail(`${reason}: ${broken}:\n${message}`);
+  const broken = brokenRule(render(message));
+  if (broken !== undefined) assert.fail(`${reason}: ${broken}:\n${render(message)}`);
 }
 
 export function checkMessages(cluster: EtcdCluster, { remedies = [] }: Plan): void {

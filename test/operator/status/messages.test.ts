@@ -9,8 +9,12 @@ import {
   commandRemedy,
   editRemedy,
   explain,
-  factsOf,
   inResourceTerms,
+  manualRemedy,
+  prefixed,
+  render,
+  withCause,
+  withLines,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import * as records from "../backup/records.ts";
@@ -21,13 +25,14 @@ test("a message has one sentence, then its facts, then its choices with the safe
   const promote = commandRemedy("dr/a", ["promote"], "some writes");
   const wake = editRemedy({ "spec.paused": null });
   const { message, remedies } = explain(
-    "The Job failed. It said\n no.",
+    "The Job failed.",
+    "It said no",
     advise`To go on, ${promote}\nThen move the clients`,
     false,
     "Nothing was changed",
     advise`To wait, ${wake}`,
   );
-  assert.deepEqual(message.split("\n"), [
+  assert.deepEqual(render(message).split("\n"), [
     "The Job failed",
     "It said no.",
     "Nothing was changed.",
@@ -36,14 +41,14 @@ test("a message has one sentence, then its facts, then its choices with the safe
     "  Then move the clients",
   ]);
   assert.deepEqual(remedies, [wake, promote]);
-  assert.equal(brokenRule(message), undefined);
+  assert.equal(brokenRule(render(message)), undefined);
 });
 
-test("lines that are added to a finished message take their places in it", () => {
+test("lines that are added to a message take their places in it", () => {
   const drop = editRemedy({ "spec.a": null }, "some writes");
   const { message: finished } = explain("it is down", "Nothing was changed", advise`Or ${drop}`);
   const { message } = explain(finished, advise`To go on, wait\nThen look`, "It is paused");
-  assert.deepEqual(message.split("\n"), [
+  assert.deepEqual(render(message).split("\n"), [
     "it is down",
     "Nothing was changed.",
     "It is paused.",
@@ -51,8 +56,31 @@ test("lines that are added to a finished message take their places in it", () =>
     "  Then look",
     "- Or remove spec.a (this loses some writes)",
   ]);
-  assert.equal(explain(message).message, message);
-  assert.equal(factsOf(message), "it is down. Nothing was changed. It is paused.");
+});
+
+test("the order of the choices follows what they lose, whatever their words are", () => {
+  const erase = manualRemedy("erase it", "everything");
+  const wait = manualRemedy("wait");
+  const { message, remedies } = explain(
+    "it is down",
+    { message: "Tidy up", remedies: [erase] },
+    { message: "Do not accept the loss of anything (this loses nothing)", remedies: [wait] },
+  );
+  assert.deepEqual(remedies, [wait, erase]);
+  assert.match(render(message), /\n- Do not accept.*\n- Tidy up$/);
+});
+
+test("a stored message is shown as it is, and a quoted one offers no choice", () => {
+  const stored = "it is down. Really\nIt was up.\n- Or drop it (this loses all)\n  Then look";
+  assert.equal(render(stored), stored);
+  assert.equal(
+    render(withLines(prefixed("b: ", stored), "It is paused")),
+    "b: it is down. Really\nIt is paused.\nIt was up.\n- Or drop it (this loses all)\n  Then look",
+  );
+  const quoting = explain(withCause("the backup has failed", stored));
+  assert.deepEqual(quoting.remedies, []);
+  assert.doesNotMatch(render(quoting.message), /^- /m);
+  assert.match(render(quoting.message), /^Cause: it is down\. Really\n {2}It was up\.$/m);
 });
 
 test("the plugin leaves a schedule's command to copy, and shows a pod's escape codes as text", () => {

@@ -1,7 +1,7 @@
 // Drives switches of TLS in the model, and checks every connection after every step.
 
 import assert from "node:assert/strict";
-import { conditionOf, type TlsSpec } from "../../../src/operator/types/index.ts";
+import { conditionOf, render, type TlsSpec } from "../../../src/operator/types/index.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 import { brokenConnections, portsSummary } from "./model.ts";
@@ -44,7 +44,7 @@ export function advance(world: World, limit: number, story: string): boolean {
     const decided = reconcile(world).plan;
     if (decided.reason === "Stable") return true;
     if (decided.step === undefined) world.tick();
-    if (decided.message.startsWith("applications have until")) world.nowMs += 3_600_000;
+    if (render(decided.message).startsWith("applications have until")) world.nowMs += 3_600_000;
     const told = `${story}, after "${decided.message}"`;
     assert.deepEqual(brokenConnections(world), [], told);
     assert.ok(world.hasQuorum(), told);

@@ -13,7 +13,8 @@ import {
   type EtcdCluster,
   explain,
   explainStop,
-  factsOf,
+  firstLine,
+  type Message,
   sideOf,
 } from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
@@ -69,7 +70,7 @@ export function planEnableOrDisable(
 function loginProblem({ cluster, operator, logins }: ObservedAuth): AuthProblem | undefined {
   const { user, userProblem, certificateName } = operator;
   const secret = cluster.spec.auth?.secretRef?.name ?? "";
-  const invalid = (message: string): AuthProblem => ({ reason: "UserSecretInvalid", message });
+  const invalid = (message: Message): AuthProblem => ({ reason: "UserSecretInvalid", message });
   if (userProblem !== undefined) return invalid(userProblem);
   if (user === undefined) {
     const keepsTls = hasTls(cluster, "client") && cluster.spec.tls?.client?.mode !== "Disabled";
@@ -143,10 +144,10 @@ export function failingResource(
   return undefined;
 }
 
-function notReady(subject: AuthTask["subject"], why: string, cluster: EtcdCluster): AuthProblem {
+function notReady(subject: AuthTask["subject"], why: Message, cluster: EtcdCluster): AuthProblem {
   const { message } = explain(
     `${subject.kind} ${subject.metadata.name} is not ready, so authentication stays off`,
-    `Cause: ${factsOf(why)}`,
+    `Cause: ${firstLine(why)}`,
     advise`To see what to do, ${commandRemedy(sideOf(cluster), ["users"])}`,
   );
   return { reason: "UsersNotReady", message };

@@ -20,6 +20,7 @@ import {
   isTrueForCurrentSpec,
   lifeOf,
   nameInCluster,
+  render,
   type UserSummary,
 } from "../../types/index.ts";
 import { resourcesMax } from "../objects.ts";
@@ -244,7 +245,7 @@ function buildStatus(observed: ObservedAuth, work: AuthWork): AuthStatus | undef
     ...(enabled === undefined ? {} : { enabled }),
     ...(enforced ? { enforced } : {}),
     ...(appliedToken && { appliedToken }),
-    ...work.problem,
+    ...(work.problem && { reason: work.problem.reason, message: render(work.problem.message) }),
     ...clientStatus(observed),
     ...(others.length > 0 ? { usersWithoutResource: others } : {}),
     ...(work.users.length > 0 ? { users: work.users } : {}),

@@ -8,6 +8,7 @@ import {
   type EtcdRole,
   explainStop,
   type KeyPermission,
+  type Message,
   nameInCluster,
 } from "../../types/index.ts";
 import { type AuthTask, stalled } from "./types.ts";
@@ -16,7 +17,7 @@ import { type AuthTask, stalled } from "./types.ts";
 export function planRole(subject: EtcdRole, stored: StoredAuth): AuthTask {
   const role = nameInCluster(subject);
   const wanted = wantedGrants(subject.spec.permissions ?? []);
-  if (typeof wanted === "string") {
+  if (!(wanted instanceof Map)) {
     return { subject, steps: [], summary: stalled("InvalidSpec", wanted) };
   }
   const present = Map.groupBy(stored.roles.get(role) ?? [], rangeKey);
@@ -38,7 +39,7 @@ export function planRole(subject: EtcdRole, stored: StoredAuth): AuthTask {
 const rangeKey = ({ key, end }: Grant): string => JSON.stringify([key, end]);
 
 /** One grant for each range, or what is wrong with a permission. */
-function wantedGrants(permissions: readonly KeyPermission[]): Map<string, Grant> | string {
+function wantedGrants(permissions: readonly KeyPermission[]): Map<string, Grant> | Message {
   const grants = new Map<string, Grant>();
   for (const [index, permission] of permissions.entries()) {
     const grant = grantOf(permission);

@@ -14,6 +14,7 @@ import type {
   EtcdRole,
   EtcdUser,
   KubeObject,
+  Message,
   Secret,
   UserSummary,
 } from "../../types/index.ts";
@@ -62,7 +63,7 @@ export interface OperatorIdentity {
   /** From spec.auth.secretRef. */
   readonly user?: MemberUser;
   /** Why the Secret of spec.auth.secretRef is unusable. */
-  readonly userProblem?: string;
+  readonly userProblem?: Message;
   /** The common name of its client certificate. */
   readonly certificateName?: string;
 }
@@ -101,19 +102,19 @@ export interface AuthPlan {
   readonly requeueMs: number;
 }
 
-export const stalled = (reason: UserSummary["reason"], message: string): UserSummary => ({
+export const stalled = (reason: UserSummary["reason"], message: Message): UserSummary => ({
   state: "Stalled",
   reason,
   message,
 });
 
-export const reconciling = (reason: UserSummary["reason"], message: string): UserSummary => ({
+export const reconciling = (reason: UserSummary["reason"], message: Message): UserSummary => ({
   state: "Reconciling",
   reason,
   message,
 });
 
-export const deferred = (reason: UserSummary["reason"], message: string): UserSummary => ({
+export const deferred = (reason: UserSummary["reason"], message: Message): UserSummary => ({
   state: "Deferred",
   reason,
   message,

@@ -1,5 +1,11 @@
 /** Finds a spec.encryption that an older CRD has dropped. Pure. See ../DESIGN.md#encryption. */
-import { evidenceOfField, explainStop, releaseWith } from "../../types/index.ts";
+import {
+  evidenceOfField,
+  explainStop,
+  type Message,
+  releaseWith,
+  withLines,
+} from "../../types/index.ts";
 import { specVersion } from "../objects/cron-job.ts";
 import { encrypts } from "../objects/jobs.ts";
 import { annotationEncryptedFor } from "../objects/names.ts";
@@ -9,9 +15,12 @@ import type { ObservedSchedule } from "../observe/observe.ts";
  * The message for a lost spec.encryption. `again` is what the user must repeat after upgrading the
  * CRDs.
  */
-export const droppedText = (again: string, evidence: string): string =>
+export const droppedText = (again: string, evidence: string): Message =>
   explainStop(
-    `${evidence} asks for encryption, but spec.encryption is missing, as when older definitions drop it. The operator stores no plain text instead`,
+    withLines(
+      `${evidence} asks for encryption, but spec.encryption is missing, as when older definitions drop it`,
+      "The operator stores no plain text instead",
+    ),
     `apply the definitions of ${releaseWith("spec.encryption")} (crds/, or helm upgrade), then ${again}`,
   );
 

@@ -14,6 +14,7 @@ import {
   explain,
   explainStop,
   isControlledBy,
+  type Message,
   nextCondition,
   type Reason,
   type ReverifyStatus,
@@ -70,7 +71,7 @@ function nextStep(observed: ObservedSchedule): Step | undefined {
 }
 
 /** Why the CronJob is not as specified. */
-function obstacle(observed: ObservedSchedule, step?: Step, refusal?: string): string | undefined {
+function obstacle(observed: ObservedSchedule, step?: Step, refusal?: string): Message | undefined {
   if (refusal !== undefined)
     return withCause("the API server refuses the CronJob of spec.reverify", refusal);
   if (step === undefined && isForeign(observed)) {
@@ -86,8 +87,8 @@ function obstacle(observed: ObservedSchedule, step?: Step, refusal?: string): st
 function verdict(
   { verifyJobs = [] }: ObservedSchedule,
   check: ReverifyStatus | undefined,
-  refusal: string | undefined,
-): [Reason<"schedule", "BackupsIntact">, string] {
+  refusal: Message | undefined,
+): [Reason<"schedule", "BackupsIntact">, Message] {
   if (check !== undefined && check.damaged > 0) {
     const { startTime, damaged, passed, damagedKeys } = check;
     const more = damaged > damagedKeys.length ? " and more" : "";

@@ -4,6 +4,7 @@ import type {
   EtcdBackupScheduleStatus,
   EtcdBackupStatus,
   KubeObject,
+  Message,
   Notice,
 } from "../../types/index.ts";
 
@@ -64,6 +65,8 @@ export interface PartPlan {
     "reverify" | "suspectBackups" | "copy" | "archive"
   >;
   readonly condition?: Condition<"schedule">;
+  /** The message of condition Archiving as a value, because BackupReady adds to it. */
+  readonly message?: Message;
   readonly step: Step | undefined;
 }
 

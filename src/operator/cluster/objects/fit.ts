@@ -8,7 +8,7 @@
 
 import { type BackupSizes, fillsQuota, volumeSizeFor } from "../../../backup/index.ts";
 import { binarySize } from "../../../lib/text/sizes.ts";
-import { type EtcdCluster, explainStop, lifeOf } from "../../types/index.ts";
+import { type EtcdCluster, explainStop, lifeOf, type Message } from "../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -19,8 +19,8 @@ import {
 } from "./quota.ts";
 
 export interface SizeRefusal {
-  /** The fields to set, then the cause. Without a full stop. */
-  readonly message: string;
+  readonly message: Message;
+  readonly cause: string;
   /** Set if this spec.storage.size is all that has to change. */
   readonly size?: string;
 }
@@ -54,9 +54,9 @@ export function sizeRefusal(
   const isTooSmall =
     ofSource === undefined ? liveBytes > overshoot * quota : liveBytes >= quota && ofSource > quota;
   if (!isTooSmall) return undefined;
-  const advice = adviceFor(cluster, sizes);
+  const { step, ...size } = adviceFor(cluster, sizes);
   const cause = `the data takes at least ${binarySize(liveBytes)}, and puts are refused at the quota of ${binarySize(quota)}`;
-  return { ...advice, message: explainStop(cause, advice.message) };
+  return { ...size, cause, message: explainStop(cause, step) };
 }
 
 /**
@@ -74,13 +74,13 @@ export function standbySizeRefusal(
   cluster: EtcdCluster,
   usedBytes: number,
   volumeSize: string | undefined,
-): string | undefined {
+): Message | undefined {
   const quota = standbyQuotaBytes(cluster, volumeSize);
   if (!fillsQuota(usedBytes, quota)) return undefined;
   const size = storageSize(cluster);
   const summary = `the source's data fills the standby's quota of ${binarySize(quota)}`;
   return fillsQuota(usedBytes, standbyQuotaBytes(cluster, size))
-    ? explainStop(summary, adviceFor(cluster, { liveBytes: usedBytes }).message)
+    ? explainStop(summary, adviceFor(cluster, { liveBytes: usedBytes }).step)
     : `${summary}, because the volume has not grown to ${size}`;
 }
 
@@ -88,16 +88,16 @@ export function standbySizeRefusal(
 function adviceFor(
   { spec: { storage, etcdOptions } }: EtcdCluster,
   sizes: BackupSizes,
-): SizeRefusal {
+): { readonly step: string; readonly size?: string } {
   const size = volumeSizeFor(sizes);
-  if (storage.maxSize !== undefined) return { message: `set spec.storage.maxSize to ${size}` };
+  if (storage.maxSize !== undefined) return { step: `set spec.storage.maxSize to ${size}` };
   const volume = `spec.storage.size to ${size}`;
   const quota = `spec.etcdOptions.quotaBackendBytes to ${fittingQuotaBytes(size)}`;
   // The default quota follows the volume only up to the server's default.
   const isBeyondDefault =
     fittingQuotaBytes(volumeSizeFor({ ...sizes, snapshotBytes: 0 })) > serverQuotaBytes;
   if (etcdOptions?.quotaBackendBytes === undefined && !isBeyondDefault)
-    return { message: `set ${volume}`, size };
+    return { step: `set ${volume}`, size };
   const isVolumeLargeEnough = quantityBytes(storage.size) >= quantityBytes(size);
-  return { message: isVolumeLargeEnough ? `set ${quota}` : `set ${volume} and ${quota}` };
+  return { step: isVolumeLargeEnough ? `set ${quota}` : `set ${volume} and ${quota}` };
 }

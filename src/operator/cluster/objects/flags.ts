@@ -1,5 +1,10 @@
 /** Builds the server's flags from spec.etcdOptions and spec.extraArgs. */
-import { type EtcdCluster, type EtcdOptions, explainStop } from "../../types/index.ts";
+import {
+  type EtcdCluster,
+  type EtcdOptions,
+  explainStop,
+  type Message,
+} from "../../types/index.ts";
 import { quotaFlag } from "./quota.ts";
 
 const optionFlags: { readonly [K in Exclude<keyof EtcdOptions, "quotaCompaction">]: string } = {
@@ -84,7 +89,7 @@ export function optionArgs(cluster: EtcdCluster): string[] {
 }
 
 /** Why an extra argument is refused, or undefined. The CRD refuses the same ones earlier. */
-export function extraArgProblem(arg: string): string | undefined {
+export function extraArgProblem(arg: string): Message | undefined {
   const match = /^--([a-z0-9-]+)(=|$)/.exec(arg);
   if (match === null) return `write ${JSON.stringify(arg)} as --flag=value`;
   const flag = match[1] ?? "";

@@ -20,6 +20,7 @@ import type {
   EtcdCluster,
   FailedRestore,
   Labels,
+  Message,
   NetworkPolicy,
   PastRestore,
   Service,
@@ -337,7 +338,7 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   /** Read only while the spec takes client TLS off or to mode Secret. */
   readonly certificateUsers?: readonly CertificateUser[];
   /** What is wrong with the Secret that spec.auth names. */
-  readonly userProblem?: string;
+  readonly userProblem?: Message;
   /** How many volumes of lost members are kept; counted only while a member looks lost. */
   readonly keptLostVolumes?: number;
   /** The same for members that were replaced as sick. `keptLostVolumes` leaves them out. */

@@ -15,6 +15,7 @@ import {
   explainStop,
   hasOwnData,
   lifeOf,
+  type Message,
   nameInCluster,
   resources,
   type Secret,
@@ -26,7 +27,7 @@ import type { CertificateUser, Observed } from "./types.ts";
 
 export interface ObservedUser {
   readonly user?: MemberUser;
-  readonly userProblem?: string;
+  readonly userProblem?: Message;
 }
 
 /** Reads the Secret that spec.auth names. */
@@ -64,7 +65,7 @@ export async function observeUser(
   return userProblem === undefined ? { user } : { userProblem };
 }
 
-export function longPasswordProblem(secret: string, { password }: MemberUser): string | undefined {
+export function longPasswordProblem(secret: string, { password }: MemberUser): Message | undefined {
   if (Buffer.byteLength(password) <= passwordBytesMax) return undefined;
   return explainStop(
     `the password in Secret ${secret} is too long`,

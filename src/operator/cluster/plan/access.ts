@@ -5,7 +5,15 @@
  * `observed.denied` has the members' error text in that case.
  */
 
-import { type Advice, advise, explain, explainStop, repairRemedy } from "../../types/index.ts";
+import {
+  type Advice,
+  advise,
+  explain,
+  explainStop,
+  prefixed,
+  repairRemedy,
+  withLines,
+} from "../../types/index.ts";
 import { type Facts, stopPlan, waitPlan } from "./facts/facts.ts";
 import { seedDenial } from "./seed/seed-access.ts";
 import type { Plan, Stop } from "./types.ts";
@@ -39,7 +47,10 @@ export function accessProblem(facts: Facts): Stop | undefined {
       ? "create a Secret with the username and the password of a user who has the role root, and name it in spec.auth.secretRef.name"
       : `put the username and the password of a user who has the role root into Secret ${secret}`;
   const message = explainStop(
-    `a quorum answers, but it refuses the operator (${denied})${userProblem ? `. Also, ${userProblem}` : ""}`,
+    withLines(
+      `a quorum answers, but it refuses the operator (${denied})`,
+      userProblem && prefixed("Also, ", userProblem),
+    ),
     advice,
   );
   return { reason: "AccessDenied", message: explain(message, startAgain(facts)).message };

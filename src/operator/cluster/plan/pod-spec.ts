@@ -3,7 +3,7 @@
  * list their fields, so its rules cannot measure them.
  */
 
-import { type EtcdClusterSpec, explainStop } from "../../types/index.ts";
+import { type EtcdClusterSpec, explainStop, type Message } from "../../types/index.ts";
 import { openPodFields } from "../objects/index.ts";
 
 /**
@@ -13,7 +13,7 @@ import { openPodFields } from "../objects/index.ts";
 const openBytesMax = 64 * 1024;
 
 /** What to change in spec.pod, or undefined. */
-export function podSpecProblem(spec: EtcdClusterSpec): string | undefined {
+export function podSpecProblem(spec: EtcdClusterSpec): Message | undefined {
   const bytes = Buffer.byteLength(JSON.stringify(openPodFields(spec)));
   if (bytes <= openBytesMax) return undefined;
   return explainStop(

@@ -12,6 +12,7 @@ import {
   type Problem,
   type Service,
   type ServiceStatus,
+  withCause,
 } from "../../types/index.ts";
 import {
   aliasSelector,
@@ -149,7 +150,7 @@ export function serviceProblem(facts: Facts): Problem | undefined {
     if (refusal === undefined) continue;
     const field = isForMember ? "memberServices" : "clientService";
     const message = explainStop(
-      `Service ${name} cannot get the settings of spec.${field}. Cause: ${refusal}`,
+      withCause(`Service ${name} cannot get the settings of spec.${field}`, refusal),
       `correct spec.${field}`,
     );
     return { reason: "ServiceRefused", message };
@@ -162,7 +163,10 @@ export function surplusProblem(facts: Facts): Problem | undefined {
     const refusal = facts.observed.serviceRefusals?.get(metadata.name);
     if (refusal === undefined) continue;
     const message = explainStop(
-      `the spec no longer asks for Service ${metadata.name}, but it cannot be deleted. Cause: ${refusal}`,
+      withCause(
+        `the spec no longer asks for Service ${metadata.name}, but it cannot be deleted`,
+        refusal,
+      ),
       `delete Service ${metadata.name}, or let the operator delete Services (charts/quoin/rules.yaml)`,
     );
     return { reason: "ServiceRefused", message };

@@ -20,10 +20,14 @@ import {
   type EtcdRestoreStatus,
   explain,
   explainStop,
+  type Message,
+  prefixed,
+  render,
   restoredBy,
   sideOf,
   type Transition,
   targetOf,
+  withLines,
 } from "../../types/index.ts";
 import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
@@ -89,7 +93,8 @@ function newCluster(observed: ObservedRestore): RestorePlan {
       return end(
         observed,
         "Failed",
-        `EtcdCluster ${name} was deleted before its restore was over. The backup is untouched.`,
+        `EtcdCluster ${name} was deleted before its restore was over`,
+        "The backup is untouched",
       );
     }
     const status = inPhase(
@@ -130,11 +135,7 @@ function inPlace(observed: ObservedRestore): RestorePlan {
   if (cluster === undefined || cluster.metadata.uid !== targetUID) {
     const what = cluster === undefined ? "was deleted" : "was deleted and created again";
     const safe = "Its retention policy applied to its old volumes. The backup is untouched.";
-    return end(
-      observed,
-      "Failed",
-      `EtcdCluster ${name} ${what} before the restore was over. ${safe}`,
-    );
+    return end(observed, "Failed", `EtcdCluster ${name} ${what} before the restore was over`, safe);
   }
   const transition = cluster.status?.transition;
   if (transition?.request === requestOf(restore))
@@ -160,7 +161,8 @@ function mirrorTransition(
   const progressMessage = done
     ? (transition.message ?? "")
     : activityText(observed, cluster, transition);
-  const hasWarning = warning === undefined || progressMessage.includes(warning.replace(/\.$/, ""));
+  const hasWarning =
+    warning === undefined || render(progressMessage).includes(warning.replace(/\.$/, ""));
   const { message } = explain(progressMessage, !hasWarning && warning);
   const progress = done ? undefined : cluster.status?.progress;
   const more = {
@@ -197,7 +199,7 @@ function activityText(
   { restore }: ObservedRestore,
   cluster: EtcdCluster,
   transition: Transition,
-): string {
+): Message {
   const progressing = conditionOf(cluster, "Progressing");
   const work = (progressing?.status === "True" ? progressing.message : transition.message) ?? "";
   const served = transition.phase === "Growing" ? "clients can use the restored data; " : "";
@@ -205,7 +207,7 @@ function activityText(
     restore.spec.cancel === true &&
     (transition.phase === "Switching" || transition.phase === "Growing");
   const late = isLate && "spec.cancel came after the switch and has no effect";
-  return withClusterProblem(explain(`${served}${work}`, late).message, cluster, transition);
+  return withClusterProblem(withLines(prefixed(served, work), late), cluster, transition);
 }
 
 /** A later transition has overwritten this one. The cluster's token shows whether it succeeded. */

@@ -17,10 +17,14 @@ import {
   advise,
   backedUpCluster,
   type EtcdCluster,
+  explainStop,
   isExpectedSource,
+  type Message,
   manualRemedy,
+  prefixed,
   type ResolvedSource,
   sideOf,
+  withLines,
 } from "../../types/index.ts";
 import { buildCluster } from "../objects.ts";
 import type { ObservedRestore } from "../observe.ts";
@@ -57,7 +61,7 @@ export function findSource(observed: ObservedRestore): RestorePlan {
   if (resolution === undefined || resolution.kind === "search" || resolution.kind === "follow") {
     return awaitPreFlight(observed, "looking for the backup");
   }
-  const what = `${resolution.reason}: ${resolution.message}`;
+  const what = prefixed(`${resolution.reason}: `, resolution.message);
   if (resolution.kind === "unfit") return end(observed, "Failed", what, tryAgain);
   const mayWait =
     restore.spec.mode === "NewCluster" ||
@@ -128,12 +132,18 @@ function latchSource(
 function refusedSize(
   { restore, cluster }: ObservedRestore,
   { sizes }: ResolvedSource,
-): string | undefined {
+): Message | undefined {
   if (restore.spec.mode === "InPlace") return cluster && sizeRefusal(cluster, sizes)?.message;
   // Nothing has validated spec.clusterSpec yet.
   if (typeof restore.spec.clusterSpec?.storage?.size !== "string") return undefined;
-  const { message, size } = sizeRefusal(buildCluster(restore), sizes) ?? {};
-  return size && `${message} in the new cluster's spec (spec.clusterSpec, or --size=${size})`;
+  const { cause = "", size } = sizeRefusal(buildCluster(restore), sizes) ?? {};
+  return (
+    size &&
+    explainStop(
+      cause,
+      `set spec.storage.size to ${size} in the new cluster's spec (spec.clusterSpec, or --size=${size})`,
+    )
+  );
 }
 
 function sourceText({ uri, revision, point }: ResolvedSource): string {
@@ -162,7 +172,7 @@ function searchStorage(
   const result = lookUp(search, job, lookUpJob);
   if (result.kind === "found") return latchSource(observed, result);
   const { kind, message, next } = result;
-  const fail = (why: string): RestorePlan => end(observed, "Failed", why, tryAgain);
+  const fail = (why: Message): RestorePlan => end(observed, "Failed", why, tryAgain);
   // With a schedule, an early failure may pass. The schedule may have been applied with the
   // request, and be about to finish its first backup. Or its archive may not yet have reached a
   // very recent time to restore.
@@ -171,7 +181,9 @@ function searchStorage(
     msSince(restore.metadata.creationTimestamp, now) < sourceMsMax;
   if (isInPlace && !isEarly && (kind === "failed" || kind === "empty")) return fail(message);
   if (isInPlace && msSince(restore.status?.startTime, now) >= lookUpMsMax) {
-    return fail(`no backup was found within ${lookUpMsMax / 60_000} minutes\n${message}`);
+    return fail(
+      withLines(`no backup was found within ${lookUpMsMax / 60_000} minutes`, withLines(message)),
+    );
   }
   return {
     ...awaitPreFlight(observed, message),

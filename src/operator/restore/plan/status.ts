@@ -4,9 +4,11 @@ import {
   type EtcdRestoreStatus,
   enterPhase,
   isFinal,
+  type Message,
   nextCondition,
   type PhaseTime,
   type RestorePhase,
+  render,
   summaryConditions,
 } from "../../types/index.ts";
 
@@ -24,14 +26,18 @@ export const lookUpWarning = (status: EtcdRestoreStatus | undefined): string | u
 export function inPhase(
   restore: EtcdRestore,
   phase: RestorePhase,
-  message: string,
+  message: Message,
   now: string,
   more: Partial<EtcdRestoreStatus> = {},
 ): EtcdRestoreStatus {
   const old = restore.status?.phases ?? [];
   const last = old.at(-1);
   const phases = last?.phase === phase ? old : enterPhase(old, phase, now);
-  return withOutcome(restore, { ...carriedOver(restore), ...more, phase, message, phases }, now);
+  return withOutcome(
+    restore,
+    { ...carriedOver(restore), ...more, phase, message: render(message), phases },
+    now,
+  );
 }
 
 /** The fields that carry over to the next reconcile. */
@@ -47,7 +53,7 @@ function carriedOver({ status = {} }: EtcdRestore): EtcdRestoreStatus {
 export function statusFromTransition(
   restore: EtcdRestore,
   transition: { readonly phase: RestorePhase; readonly phases: readonly PhaseTime[] },
-  message: string,
+  message: Message,
   now: string,
   more: Partial<EtcdRestoreStatus>,
 ): EtcdRestoreStatus {
@@ -59,7 +65,11 @@ export function statusFromTransition(
     .map((it) => (it.completionTime || !first ? it : { ...it, completionTime: first.startTime }));
   const { phase } = transition;
   const phases = [...before, ...transition.phases];
-  return withOutcome(restore, { ...carriedOver(restore), ...more, phase, message, phases }, now);
+  return withOutcome(
+    restore,
+    { ...carriedOver(restore), ...more, phase, message: render(message), phases },
+    now,
+  );
 }
 
 /** The status with the times and conditions that follow from its phase. */

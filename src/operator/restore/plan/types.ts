@@ -6,11 +6,12 @@ import {
   type EtcdCluster,
   type EtcdRestoreStatus,
   explain,
-  factsOf,
+  firstLine,
   hasReason,
   type KubeObject,
-  linesOf,
+  type Message,
   type MessageLine,
+  prefixed,
   sideOf,
   type Transition,
 } from "../../types/index.ts";
@@ -36,7 +37,7 @@ export const laterMs = 10_000;
 export function end(
   { restore, now }: ObservedRestore,
   phase: "Failed" | "Rejected",
-  summary: string,
+  summary: Message,
   ...lines: readonly MessageLine[]
 ): RestorePlan {
   return { status: inPhase(restore, phase, explain(summary, ...lines).message, now) };
@@ -47,7 +48,7 @@ export const tryAgain = `${unchanged}. Once the cause is fixed, create a new Etc
 
 export const awaitPreFlight = (
   { restore, now }: ObservedRestore,
-  message: string,
+  message: Message,
 ): RestorePlan => ({
   status: inPhase(restore, "PreFlight", explain(message, `${unchanged} so far`).message, now),
   requeueMs: laterMs,
@@ -60,27 +61,27 @@ export const uidOf = (cluster: EtcdCluster | undefined): Pick<EtcdRestoreStatus,
  * Adds to a message why the cluster makes no progress. `transition` is this restore, once it runs.
  */
 export const withClusterProblem = (
-  message: string,
+  message: Message,
   cluster: EtcdCluster,
   transition?: Transition,
-): string => explain(message, ...clusterProblem(cluster, transition)).message;
+): Message => explain(message, ...clusterProblem(cluster, transition)).message;
 
 function clusterProblem(cluster: EtcdCluster, transition?: Transition): MessageLine[] {
   if (cluster.spec.paused === true)
     return ["The cluster is paused", advise`To go on, remove spec.paused from the EtcdCluster`];
   // Degraded may show the lost quorum instead. But the restore waits for the user's choice of a side.
   const lost = cluster.status?.problems?.find((it) => hasReason(it, "TurnLost"));
-  if (lost !== undefined) return linesOf(`The cluster reports TurnLost: ${lost.message}`);
+  if (lost !== undefined) return [prefixed("The cluster reports TurnLost: ", lost.message)];
   const problem = conditionOf(cluster, "Degraded");
   if (problem?.status !== "True") return [];
   // This is the failure of the restore's own Job, so its choices are the restore's.
   if (problem.reason === "RestoreFailed")
-    return linesOf(`The cluster reports RestoreFailed: ${problem.message}`);
+    return [prefixed("The cluster reports RestoreFailed: ", problem.message)];
   const showStatus = commandRemedy(sideOf(cluster), ["status"]);
   // Any other problem holds the restore up.
   if (problem.reason !== "QuorumLost") {
     return [
-      `The cluster reports ${problem.reason}: ${factsOf(problem.message)}`,
+      `The cluster reports ${problem.reason}: ${firstLine(problem.message)}`,
       advise`To see what to do, ${showStatus}`,
     ];
   }

@@ -2,6 +2,7 @@
  * The phases of restores and recoveries, and the record of past restores.
  * Terms: src/operator/DESIGN.md#terms
  */
+import { withLines } from "../conditions/message.ts";
 import type { PastRestore, PhaseTime, RestorePhase, Transition } from "../generated/status.ts";
 
 const finalPhases: readonly RestorePhase[] = ["Completed", "Failed", "Rejected"];
@@ -50,4 +51,7 @@ export function pastRestore(transition: Transition | undefined): PastRestore | u
 }
 
 /** The message of a restore that spec.cancel has ended. */
-export const cancelledMessage = "Cancelled by spec.cancel. The cluster was not changed.";
+export const cancelledMessage = withLines(
+  "Cancelled by spec.cancel",
+  "The cluster was not changed",
+);

@@ -1,7 +1,7 @@
 /** Conditions of all resources, and the three that kstatus reads (Helm, Flux, `kubectl wait`). */
 import type { KubeObject } from "../../runtime/objects.ts";
+import { type Explained, type Message, render } from "./message.ts";
 import type { Reason, ReasonOwner, ReasonPlace } from "./reasons.ts";
-import type { Advice } from "./remedy.ts";
 
 type SummaryType = "Ready" | "Reconciling" | "Stalled";
 
@@ -10,11 +10,12 @@ interface ConditionText<Type extends string = string, Name = string> {
   readonly status: "True" | "False" | "Unknown";
   /** A stored condition may have a reason of another release, which the type does not list. */
   readonly reason: Name;
-  readonly message: string;
+  readonly message: Message;
 }
 
 interface StoredCondition<Type extends string = string, Name = string>
   extends ConditionText<Type, Name> {
+  readonly message: string;
   readonly observedGeneration: number;
   readonly lastTransitionTime: string;
 }
@@ -73,13 +74,14 @@ export function nextCondition<T extends WithConditions, Type extends ConditionsO
   const before = conditionOf<WithConditions, string>(object, text.type);
   return {
     ...text,
+    message: render(text.message),
     observedGeneration: object.metadata.generation ?? 0,
     lastTransitionTime: before?.status === text.status ? before.lastTransitionTime : now,
   };
 }
 
 /** Something that the user should know about. By default, it is reported in a cluster's Degraded. */
-export interface Problem<Name = ProblemReason> extends Advice {
+export interface Problem<Name = ProblemReason> extends Explained {
   readonly reason: Name;
 }
 

@@ -1,5 +1,7 @@
 /** The entries of a cluster's status.problems. */
+
 import type { Problem, ProblemReason } from "./conditions.ts";
+import { render } from "./message.ts";
 import { type Reason, type ReasonRow, reasons, type Severity, severities } from "./reasons.ts";
 
 type ListedReason =
@@ -13,7 +15,9 @@ export interface FoundProblem extends Problem<ListedReason> {
   readonly severity?: Severity;
 }
 
-export type ClusterProblem = Required<Omit<FoundProblem, "remedies">>;
+export interface ClusterProblem extends Required<Pick<FoundProblem, "reason" | "severity">> {
+  readonly message: string;
+}
 
 /** A stored problem may have a reason of another release. */
 const rowOf = ({ reason }: FoundProblem): ReasonRow =>
@@ -38,7 +42,7 @@ export function ranked(findings: readonly (FoundProblem | undefined)[]): Cluster
     .flatMap((it) => it ?? [])
     .map((problem) => {
       const { reason, message, severity = rowOf(problem).severity ?? "Error" } = problem;
-      return { reason, severity, message };
+      return { reason, severity, message: render(message) };
     })
     .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
     .filter((it, at, all) => all.findIndex(({ reason }) => reason === it.reason) === at);

@@ -45,7 +45,7 @@ export function progressText(progress: WorkProgress): string {
 }
 
 /** The part of `progressText` that changes even while the work stands still. */
-export function estimateText(progress: WorkProgress | undefined): string {
+function estimateText(progress: WorkProgress | undefined): string {
   const seconds = progress?.remainingSeconds;
   if (seconds === undefined) return "";
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;

@@ -29,7 +29,7 @@ type Step =
 /** `loses` names the writes or backups that the step can lose. */
 export type Remedy = Step & { readonly loses?: string | undefined };
 
-/** A message, and the remedies that it names. */
+/** One choice of a message, or a part of one, and the remedies that its text names. */
 export interface Advice {
   readonly message: string;
   readonly remedies?: readonly Remedy[];
@@ -106,59 +106,3 @@ function joinAdvice(parts: readonly Part[], separator = ""): Required<Advice> {
  */
 export const advise = (texts: TemplateStringsArray, ...parts: Part[]): Required<Advice> =>
   joinAdvice(texts.flatMap((text, at) => [text, parts[at]]));
-
-/** A string is a fact, and an `Advice` is a choice. The other values are left out. */
-export type MessageLine = string | Advice | undefined | false;
-
-/** What is wrong. A table shows no more of a message. */
-export const firstLine = (message: string): string => message.split("\n", 1)[0] ?? "";
-
-const oneLine = (text: string): string => text.trim().replace(/\s*\n\s*/g, " ");
-
-const factLine = (fact: string): string => oneLine(fact).replace(/(?<![.!?])$/, ".");
-
-/** Reads the words of `remedyText`, because a stored message has no remedies. */
-export const namesLoss = (choice: string): boolean =>
-  /\(this loses |accept the loss of /.test(choice);
-
-/** The lines of a finished message, as `explain` takes them. */
-export const linesOf = (message: string): (string | Advice)[] =>
-  message
-    .trim()
-    .split(/\n(?!\s)/)
-    .map((it) => (it.startsWith("- ") ? { message: it.slice(2).replaceAll("\n  ", "\n") } : it));
-
-/** Another resource's message as one fact. Its choices are left out, because they are not this one's. */
-export const factsOf = (message: string): string =>
-  linesOf(message)
-    .flatMap((it) => (typeof it === "string" && it !== "" ? factLine(it) : []))
-    .join(" ");
-
-/**
- * Lays out a message: what is wrong, then the facts, then the choices. Those that lose nothing come
- * first, and the others keep their order. A choice has no full stop, because it may end with a
- * command to copy.
- *
- * `summary` may quote a Job or Kubernetes, so all after its first sentence becomes a fact. It may
- * also be a finished message, to which the lines are then added.
- */
-export function explain(summary: string, ...added: readonly MessageLine[]): Required<Advice> {
-  const [head = "", ...own] = linesOf(summary);
-  const [first = "", ...more] = oneLine(adviceOf(head).message).split(/\. (?=[A-Z])/);
-  const lines = [more.join(". "), ...own, ...added];
-  const facts = lines.flatMap((it) => (typeof it === "string" && it !== "" ? factLine(it) : []));
-  const choices = lines
-    .filter((it) => typeof it === "object")
-    .sort((a, b) => Number(namesLoss(a.message)) - Number(namesLoss(b.message)))
-    .map((it) => ({ ...it, message: `- ${it.message.replaceAll("\n", "\n  ")}` }));
-  return joinAdvice([first.replace(/\.$/, ""), ...facts, ...choices], "\n");
-}
-
-/** `cause` quotes Kubernetes or a Job, and may be long. So it stays out of the first line. */
-export const withCause = (summary: string, cause: string | undefined): string =>
-  explain(summary, cause && `Cause: ${cause}`).message;
-
-/** The message for work that waits until the user takes one of these steps. None loses anything. */
-export const explainStop = (summary: string, ...steps: readonly string[]): string =>
-  explain(summary, ...steps.map((step, at) => advise`${at === 0 ? "To go on," : "Or"} ${step}`))
-    .message;

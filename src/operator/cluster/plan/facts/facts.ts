@@ -4,11 +4,11 @@
  */
 
 import {
-  type Advice,
   conditionOf,
   type EtcdBackupStatus,
   type EtcdCluster,
   type EtcdClusterStatus,
+  type Explained,
   epochOf,
   explain,
   firstLine,
@@ -16,7 +16,9 @@ import {
   type Life,
   lifeOf,
   type MemberStatus,
+  type Message,
   progressSuffix,
+  render,
   sharesMembersWithEtcd,
   type WorkProgress,
 } from "../../../types/index.ts";
@@ -252,7 +254,7 @@ export function isBroken(facts: Facts, member: ObservedMember): boolean {
 }
 
 /** A plan that takes this step. `reason` and `message` go into condition Progressing. */
-export const stepPlan = (step: Step, reason: PlanReason, message: string): Plan => ({
+export const stepPlan = (step: Step, reason: PlanReason, message: Message): Plan => ({
   step,
   reason,
   message,
@@ -261,7 +263,7 @@ export const stepPlan = (step: Step, reason: PlanReason, message: string): Plan 
 });
 
 /** A plan without a step, for work that goes on by itself. */
-export const waitPlan = (reason: PlanReason, message: string, requeueMs = 2_000): Plan => ({
+export const waitPlan = (reason: PlanReason, message: Message, requeueMs = 2_000): Plan => ({
   reason,
   message,
   busy: true,
@@ -281,7 +283,7 @@ export const withStuckPod = (wait: Plan, { name, pod }: ObservedMember): Plan =>
       };
 
 export const withProgress = (plan: Plan, progress: WorkProgress | undefined): Plan =>
-  progress ? { ...plan, message: plan.message + progressSuffix(progress), progress } : plan;
+  progress ? { ...plan, message: render(plan.message) + progressSuffix(progress), progress } : plan;
 
 /** Adds the backup's progress to `message`, and the cause if the backup does not run. */
 export function waitForBackup(
@@ -295,8 +297,12 @@ export function waitForBackup(
 }
 
 /** A plan without a step, for a problem that the user has to solve. */
-export function stopPlan(reason: Stop["reason"], text: string | Advice, requeueMs = 10_000): Plan {
-  const advice = typeof text === "string" ? { message: text } : text;
+export function stopPlan(
+  reason: Stop["reason"],
+  text: Message | Explained,
+  requeueMs = 10_000,
+): Plan {
+  const advice = typeof text === "object" && "message" in text ? text : { message: text };
   return {
     reason,
     message: advice.message,

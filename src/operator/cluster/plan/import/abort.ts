@@ -10,6 +10,7 @@ import {
   explain,
   explainStop,
   importFinalizer,
+  type Message,
   sharesMembersWithEtcd,
 } from "../../../types/index.ts";
 import { labelServes } from "../../objects/index.ts";
@@ -68,7 +69,7 @@ export function returnToOldMembers(facts: Facts): Plan {
   return awaitOldMembers(facts) ?? restoreServices(facts) ?? leave(facts, voter);
 }
 
-function returnObstacle(facts: Facts): string | undefined {
+function returnObstacle(facts: Facts): Message | undefined {
   if (facts.oldMembers.length === 0) {
     return explain(
       "no old member is left to return to, so these members have the only data and keep running",

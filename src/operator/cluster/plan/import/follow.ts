@@ -8,7 +8,7 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { advise, explain, explainStop, factsOf, optionsOf } from "../../../types/index.ts";
+import { advise, explain, explainStop, optionsOf, withCause } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, stepPlan, waitForBackup, waitPlan } from "../facts/facts.ts";
@@ -58,7 +58,7 @@ function failedLearner(facts: Facts, member: ObservedMember): Plan | undefined {
   if (exit.code === exitJoin || lossOf(facts.cluster, member) !== undefined) return undefined;
   return blocked(
     explainStop(
-      `learner ${member.name} exits with code ${exit.code}: ${exit.message}`,
+      withCause(`learner ${member.name} exits with code ${exit.code}`, exit.message),
       "fix the cause",
       "delete this EtcdCluster to cancel the import, which loses no write",
     ),
@@ -142,10 +142,10 @@ function awaitBackup(facts: Facts): Plan | undefined {
   }
   const { phase, message = "", possiblyStale } = backup.status ?? {};
   if (possiblyStale || phase === "Failed" || phase === "Unknown") {
-    const what = possiblyStale ? "it was taken without a quorum" : factsOf(message);
+    const what = possiblyStale ? "it was taken without a quorum" : message;
     return blocked(
       explainStop(
-        `backup ${name} cannot be used. Cause: ${what}`,
+        withCause(`backup ${name} cannot be used`, what),
         `fix the cause, then delete EtcdBackup ${name} to try again`,
       ),
     );

@@ -4,7 +4,7 @@
  */
 
 import { hostOf } from "../../../etcd/index.ts";
-import { explainStop, importFinalizer } from "../../../types/index.ts";
+import { explainStop, firstLine, importFinalizer, type Message } from "../../../types/index.ts";
 import type { OldMember } from "../../observe/types.ts";
 import {
   type Facts,
@@ -122,12 +122,12 @@ export function awaitQuorum(facts: Facts): Plan | undefined {
   return scaled ?? waitOrReport(facts, "waiting for a quorum of the old and new members", advice);
 }
 
-export function loginAdvice(facts: Facts, denied: string): string {
+export function loginAdvice(facts: Facts, denied: string): Message {
   const secret = facts.cluster.spec.auth?.secretRef?.name;
   const where = secret ? `Secret ${secret}` : "a Secret, and name it in spec.auth.secretRef.name";
   const advice = `put the username and the password of a user who has the role root into ${where}`;
   return explainStop(
-    `the old cluster refuses the operator (${facts.observed.userProblem ?? denied})`,
+    `the old cluster refuses the operator (${firstLine(facts.observed.userProblem ?? denied)})`,
     advice,
   );
 }

@@ -12,6 +12,7 @@ import {
   explainStop,
   type ImportStatus,
   importFinalizer,
+  type Message,
   sharesMembersWithEtcd,
 } from "../../../types/index.ts";
 import { type Facts, stepPlan, stopPlan } from "../facts/facts.ts";
@@ -21,7 +22,7 @@ export const reason = "Importing";
 
 export const requestedImport = (facts: Facts): BootstrapImport | undefined => facts.intent.import;
 
-export const blocked = (message: string, requeueMs = 3_000): Plan =>
+export const blocked = (message: Message, requeueMs = 3_000): Plan =>
   stopPlan("ImportBlocked", message, requeueMs);
 
 /** Latches fields of status.import. `set` goes into the same status write. */

@@ -9,7 +9,9 @@ import {
   type BootstrapRestore,
   type EtcdBackupSchedule,
   type EtcdCluster,
+  type Explanation,
   explainStop,
+  type Message,
   otherSideOf,
   type SourceLocation,
   type StandbySpec,
@@ -19,7 +21,7 @@ import type { StorageReader } from "../../objects/index.ts";
 import type { Observed } from "../../observe/types.ts";
 
 /** The schedule whose storage the pair uses, or a message that says what to fix. */
-export function pairSchedule({ cluster, handover }: Observed): EtcdBackupSchedule | string {
+export function pairSchedule({ cluster, handover }: Observed): EtcdBackupSchedule | Explanation {
   const { sides = [], scheduleRef } = cluster.spec.pair ?? {};
   if (!sides.includes(sideOf(cluster)))
     return explainStop(
@@ -89,7 +91,7 @@ export function pairReader(cluster: EtcdCluster, schedule: EtcdBackupSchedule): 
 export function takeOverRefusal(
   { spec }: EtcdCluster,
   schedule: EtcdBackupSchedule | undefined,
-): string | undefined {
+): Message | undefined {
   if (spec.hibernation?.enabled)
     return explainStop(
       "spec.hibernation would stop the members after the takeover",

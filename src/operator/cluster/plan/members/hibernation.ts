@@ -8,11 +8,13 @@ import {
   editRemedy,
   explain,
   explainStop,
-  factsOf,
   type HibernationStatus,
   isHandedOver,
   isHibernated,
+  type Message,
   type Problem,
+  prefixed,
+  withCause,
 } from "../../../types/index.ts";
 import { podName, quorum, scaledByQuota } from "../../objects/index.ts";
 import {
@@ -128,10 +130,10 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
   const { backup, schedule } = facts.status.hibernation ?? {};
   const { clusterOfSchedule, status } = facts.observed.lastBackup ?? {};
   const { name } = facts.cluster.metadata;
-  const blocked = (advice: string, what: string): Problem<"HibernationBlocked"> => ({
+  const blocked = (advice: string, what: Message): Problem<"HibernationBlocked"> => ({
     reason: "HibernationBlocked",
     message: explainStop(
-      `the members keep running, because ${what}`,
+      prefixed("the members keep running, because ", what),
       advice,
       "remove spec.hibernation.backup",
     ),
@@ -146,10 +148,7 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
   if (status?.possiblyStale === true)
     return blocked(retryAdvice, "the backup was taken without a quorum");
   if (status?.phase !== "Failed" && status?.phase !== "Unknown") return undefined;
-  return blocked(
-    retryAdvice,
-    `the backup did not succeed. Cause: ${factsOf(status.message ?? "")}`,
-  );
+  return blocked(retryAdvice, withCause("the backup did not succeed", status.message));
 }
 
 /** Runs a hibernation that has begun. From `Stopping` on, no later stage runs. */

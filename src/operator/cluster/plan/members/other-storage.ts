@@ -6,7 +6,7 @@
  * it, and the new member gets a volume as specified.
  */
 
-import { explainStop, type Problem } from "../../../types/index.ts";
+import { explainStop, type Problem, withLines } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
   quantityBytes,
@@ -146,7 +146,11 @@ export function sizeProblem(facts: Facts): Problem<"SizeRefused"> | undefined {
   const kept = sizeToKeep(facts);
   if (kept === undefined) return undefined;
   const message = explainStop(
-    `the data does not fit volumes of ${storageSize(facts.cluster)}. They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes. No member is replaced for spec.storage until then`,
+    withLines(
+      `the data does not fit volumes of ${storageSize(facts.cluster)}`,
+      `They need at least ${sizeMin}, and more than 6.25 times status.quota.usedBytes`,
+      "No member is replaced for spec.storage until then",
+    ),
     `raise ${sizeField(facts.cluster)}, or set it back to ${kept}`,
   );
   return { reason: "SizeRefused", message };

@@ -8,8 +8,8 @@
 
 import { timeText } from "../../../runtime/index.ts";
 import {
-  type Advice,
   advise,
+  type Explained,
   editRemedy,
   explain,
   type MessageLine,
@@ -121,7 +121,7 @@ export function lossProblem(facts: Facts): Diagnosis | undefined {
 }
 
 /** Says what happened, which data is safe, and what happens next. */
-function lossText(facts: Facts, { member, what }: Loss): Advice {
+function lossText(facts: Facts, { member, what }: Loss): Explained {
   const rest = facts.healthyVoters - Number(isHealthy(member));
   return explain(
     `member ${member.name} is lost: ${what}`,

@@ -7,9 +7,9 @@
  */
 
 import {
-  type Advice,
   advise,
   commandRemedy,
+  type Explained,
   explain,
   filledSeed,
   type Problem,
@@ -29,7 +29,7 @@ const pauseMsMax = 60_000;
  * For a source that stays closed, or whose reopening hangs. If the handover names no standby, the
  * operator has closed the cluster by itself, which is no switchover.
  */
-function onSource(facts: Facts): Advice | undefined {
+function onSource(facts: Facts): Explained | undefined {
   const { handover, demotion } = facts.status;
   if (handover?.standby === undefined || handover.revision === undefined || demotion)
     return undefined;
@@ -46,7 +46,7 @@ function onSource(facts: Facts): Advice | undefined {
  * For a successor whose seed is not validated in time, so that the client Service selects nothing.
  * A promotion is left out, because it has closed no source.
  */
-function onSuccessor(facts: Facts): Advice | undefined {
+function onSuccessor(facts: Facts): Explained | undefined {
   const transition = facts.status.transition;
   if (transition?.restore?.standby === undefined || transition.phase !== "Validating")
     return undefined;
@@ -65,7 +65,7 @@ function onSuccessor(facts: Facts): Advice | undefined {
  * The seed has lost its volume after the takeover, and a new one cannot take that handover again.
  * In a pair, the source reports it.
  */
-function afterLostTakeover(facts: Facts): Advice | undefined {
+function afterLostTakeover(facts: Facts): Explained | undefined {
   const { usedHandovers: [last] = [], abandoned } = facts.status;
   const hasTaken = last?.startsWith(usedTakeOver("")) && abandoned === undefined;
   if (

@@ -7,7 +7,14 @@
  * (`roomJob`) tests that beforehand, with a pod like the member's.
  */
 
-import { explain, explainStop, type Job, linesOf, type Problem } from "../../../types/index.ts";
+import {
+  explain,
+  explainStop,
+  type Job,
+  type Message,
+  type Problem,
+  withLines,
+} from "../../../types/index.ts";
 import {
   buildRoomJob,
   differsFromMember,
@@ -110,7 +117,7 @@ function raiseQuota(facts: Facts): Plan | undefined {
   return stepPlan({ kind: "latch", set: { defaultQuotaBytes: next } }, "TendingVolumes", message);
 }
 
-function podObstacle(facts: Facts): string | undefined {
+function podObstacle(facts: Facts): Message | undefined {
   const job = facts.observed.standby?.roomJob;
   if (job === undefined || job.scheduled || wantedJob(facts) === undefined) return undefined;
   if (jobState(facts).kind === "Foreign")
@@ -130,5 +137,5 @@ export function standbyCapacityProblem(facts: Facts): Problem | undefined {
     podObstacle(facts),
   ].filter((it) => it !== undefined);
   if (first === undefined) return undefined;
-  return { reason: "StandbyLacksRoom", ...explain(first, ...others.flatMap(linesOf)) };
+  return { reason: "StandbyLacksRoom", ...explain(first, ...others.map((it) => withLines(it))) };
 }

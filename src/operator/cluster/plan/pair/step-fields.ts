@@ -12,6 +12,7 @@ import {
   asksToReopen,
   consentRemedy,
   consentsTo,
+  type Explained,
   editRemedy,
   explain,
   explainStop,
@@ -45,7 +46,7 @@ export function stepFieldProblem(facts: Facts): FoundProblem | undefined {
   return advice && { reason: "HandoverBlocked", severity: "Warning", ...advice };
 }
 
-const ignored = (field: string, instead: Advice): Advice =>
+const ignored = (field: string, instead: Advice): Explained =>
   explain(
     `${field} has no effect beside spec.pair`,
     advise`To end this warning, ${editRemedy({ [field]: null })}`,
@@ -55,7 +56,7 @@ const ignored = (field: string, instead: Advice): Advice =>
 const toSwitchOver = (primary: string): Advice =>
   advise`To switch over, set spec.pair.primary to ${primary} on both sides`;
 
-function standbyAdvice(facts: Facts, pair: PairIntent): Advice | undefined {
+function standbyAdvice(facts: Facts, pair: PairIntent): Explained | undefined {
   if (standbyTransition(facts) === undefined) return undefined;
   const { cluster } = facts;
   const promote = newPromote(cluster);
@@ -69,7 +70,7 @@ function standbyAdvice(facts: Facts, pair: PairIntent): Advice | undefined {
 function adviceWithData(
   { cluster, observed, status }: Facts,
   pair: PairIntent,
-): Advice | undefined {
+): Explained | undefined {
   const { demote, handover } = stepsIntent(observed);
   const { toFollow, toForceOpen, toReopen } = pair.advice;
   if (demote === "GivingUp" && pair.demote === undefined)

@@ -12,6 +12,7 @@ import {
   advise,
   commandRemedy,
   conditionOf,
+  type Explained,
   editRemedy,
   explain,
   firstLine,
@@ -19,6 +20,7 @@ import {
   type Incident,
   type MessageLine,
   recoveryRefusal,
+  render,
   repairRemedy,
   sideOf,
 } from "../../../types/index.ts";
@@ -182,7 +184,7 @@ export function describeIncident(facts: Facts, before: Incident): Incident {
     before.survivor === undefined && facts.cluster.spec.quorumRecovery?.incident === before.id;
   const id = wasRefused && survivor !== undefined ? newId(facts) : before.id;
   const next = { ...kept, id, members, ...(survivor === undefined ? {} : { survivor }) };
-  return { ...next, message: incidentAdvice(facts, next).message };
+  return { ...next, message: render(incidentAdvice(facts, next).message) };
 }
 
 /** Every member that the cluster had, including those whose objects are gone. */
@@ -316,7 +318,7 @@ const votersOf = ({ status }: Facts, members: readonly IncidentMember[]): Incide
     return last?.learner !== true && (last?.id !== undefined || name !== status.joining);
   });
 
-export function incidentAdvice(facts: Facts, incident: Incident): Advice {
+export function incidentAdvice(facts: Facts, incident: Incident): Explained {
   const { id, since, members } = incident;
   const inState = (...states: IncidentMember["state"][]) =>
     members.filter((it) => states.includes(it.state));

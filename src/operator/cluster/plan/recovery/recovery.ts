@@ -8,11 +8,12 @@
  */
 
 import {
-  type Advice,
   advise,
+  type Explained,
   editRemedy,
   explain,
   type Incident,
+  type Message,
   type MessageLine,
   manualRemedy,
   type Problem,
@@ -106,7 +107,7 @@ function alternative(facts: Facts, transition: Transition): MessageLine {
 }
 
 /** Describes the lost quorum, and why a consent was refused if it was. */
-function quorumAdvice(facts: Facts): Advice {
+function quorumAdvice(facts: Facts): Explained {
   const total = facts.status.members?.filter((it) => !it.learner).length ?? facts.members.length;
   const silent = facts.members.filter((it) => !isHealthy(it)).map((it) => nameWithFault(it));
   const plain = `no quorum of ${total} members answers`;
@@ -118,7 +119,7 @@ function quorumAdvice(facts: Facts): Advice {
     ? incidentAdvice(facts, describeIncident(facts, facts.status.incident))
     : explain(plain, `Not healthy: ${silent.join(", ") || "none"}`, unpause);
   if (consent.kind !== "refused") return shown;
-  return { ...shown, message: explain(shown.message, consent.message).message };
+  return explain(shown.message, consent.message);
 }
 
 const nameWithFault = (member: ObservedMember): string =>
@@ -210,7 +211,7 @@ function preFlight(facts: Facts, transition: Transition): Plan {
   return stopMembers(facts) ?? inspectDisks(facts) ?? choose(facts, transition);
 }
 
-function giveUp(facts: Facts, transition: Transition, message: string): Plan {
+function giveUp(facts: Facts, transition: Transition, message: Message): Plan {
   return latchPhase(facts, transition, "Failed", message, {}, { incident: undefined });
 }
 

@@ -8,6 +8,7 @@ import {
   commandRemedy,
   explain,
   type Incident,
+  type Message,
   type MessageLine,
   manualRemedy,
   type Remedy,
@@ -97,7 +98,7 @@ export function storedWritesRefusal(
   facts: Facts,
   disk: InspectedDisk & { readonly name: string },
   more: string | undefined,
-): string | undefined {
+): Message | undefined {
   const stored = storedBeyond(facts, disk);
   if (stored === undefined) return undefined;
   const override = manualRemedy(

@@ -14,8 +14,10 @@ import {
   filledSeed,
   hasReason,
   isTransient,
+  type Message,
   restoreObstacle,
   type Transition,
+  withLines,
 } from "../../../types/index.ts";
 import {
   podName,
@@ -158,7 +160,7 @@ function reasonToGiveUp(
   facts: Facts,
   transition: Transition,
   seed: ObservedMember | undefined,
-): string | undefined {
+): Message | undefined {
   const job = seed?.volume?.initialCluster === undefined ? seed?.job : undefined;
   const failure = failureOf(job);
   const failed = job?.state === "failed" || (job?.restarts ?? 0) >= triesMax;
@@ -242,7 +244,7 @@ function validate(facts: Facts, transition: Transition, next: ObservedIncarnatio
 }
 
 /** Fails a restore. The serving members are unchanged, and removeLeftovers() cleans up. */
-function fail(facts: Facts, transition: Transition, why: string): Plan {
+function fail(facts: Facts, transition: Transition, why: Message): Plan {
   const safe = "The cluster was not changed. Once the cause is fixed, create a new EtcdRestore";
   return latchPhase(facts, transition, "Failed", explain(why, safe).message);
 }
@@ -354,7 +356,10 @@ export function finishTransition(facts: Facts): Plan | undefined {
   }
   const list = [...hashes.byMember].map(([name, hash]) => `${name} ${hash}`).join(", ");
   const message = explainStop(
-    `HashKV at revision ${hashes.revision} differs between members (${list}). The old volumes are kept, labelled quoin.dev/detached-from`,
+    withLines(
+      `HashKV at revision ${hashes.revision} differs between members (${list})`,
+      "The old volumes are kept, labelled quoin.dev/detached-from",
+    ),
     "check the data before you write",
   );
   return {

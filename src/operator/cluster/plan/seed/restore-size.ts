@@ -7,7 +7,7 @@
  */
 
 import { type BackupSizes, sizesOf, volumeSizeFor } from "../../../../backup/index.ts";
-import { filledSeed, type Transition } from "../../../types/index.ts";
+import { filledSeed, type Message, type Transition } from "../../../types/index.ts";
 import { quantityBytes, sizeRefusal, sourceDigest, storageSize } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import type { Facts } from "../facts/facts.ts";
@@ -44,7 +44,7 @@ export function refusedSize(
   facts: Facts,
   transition: Transition,
   seed?: ObservedMember,
-): string | undefined {
+): Message | undefined {
   if (transition.phase !== "Restoring" || seed?.volume?.initialCluster !== undefined)
     return undefined;
   return sizeRefusal(facts.cluster, restoredSizes(facts, transition, seed))?.message;

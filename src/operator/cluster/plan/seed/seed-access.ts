@@ -7,7 +7,13 @@
  */
 
 import { quoted } from "../../../../lib/text/quoted.ts";
-import { explainStop, type Problem, type Transition } from "../../../types/index.ts";
+import {
+  explainStop,
+  type Message,
+  type Problem,
+  prefixed,
+  type Transition,
+} from "../../../types/index.ts";
 import { serverImage } from "../../objects/index.ts";
 import { wantedAccess } from "../../observe/recovery/wanted-access.ts";
 import type { ObservedIncarnation } from "../../observe/types.ts";
@@ -67,7 +73,7 @@ export const awaitSeedAccess = (facts: Facts, transition: Transition): Plan | un
     : undefined;
 
 /** Why a seed that is being validated refuses the operator, and what to do. */
-export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | undefined {
+export function seedDenial(facts: Facts, seed: ObservedIncarnation): Message | undefined {
   const transition = facts.status.transition;
   const denied = seed.denied ?? facts.observed.seedDenied;
   if (denied === undefined || transition?.phase !== "Validating") return undefined;
@@ -75,7 +81,8 @@ export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | un
   const what = transition.kind === "Restore" ? "the backup" : "the survivor's disk";
   const advice = `put the login of a user who has the role root in ${what} into ${secret === undefined ? "a Secret, and name it in spec.auth.secretRef" : `Secret ${secret}`}`;
   const image = serverImage(facts.cluster, facts.context.defaultImage);
-  const cause = facts.observed.userProblem ? `: ${facts.observed.userProblem}` : "";
+  const { userProblem } = facts.observed;
+  const refusal = `${transition.seed} refuses the operator (${denied})`;
   const other =
     transition.kind === "Restore"
       ? [
@@ -83,7 +90,7 @@ export function seedDenial(facts: Facts, seed: ObservedIncarnation): string | un
         ]
       : [];
   return explainStop(
-    `${transition.seed} refuses the operator (${denied})${cause}`,
+    userProblem ? prefixed(`${refusal}: `, userProblem) : refusal,
     advice,
     ...other,
   );

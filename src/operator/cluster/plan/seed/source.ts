@@ -9,8 +9,10 @@ import {
   type BackupDestination,
   type BootstrapRestore,
   type EmptyStart,
+  type Explained,
   explain,
   type Job,
+  type Message,
   type ResolvedSource,
   repairRemedy,
   type SourceLocation,
@@ -38,7 +40,7 @@ export function bootstrapTransition(facts: Facts): Transition | undefined {
   return facts.life.kind === "Formed" ? undefined : transition;
 }
 
-export const sourceMissing = (why: string, ...choices: Advice[]): Plan =>
+export const sourceMissing = (why: Message, ...choices: Advice[]): Plan =>
   stopPlan(
     "RestoreSourceMissing",
     explain(why, "Nothing was restored; spec.bootstrap.restore may be changed", ...choices),
@@ -51,7 +53,7 @@ export function latchSource(
   facts: Facts,
   restore: BootstrapRestore,
   source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
-  note?: string,
+  note?: Message,
 ): Plan {
   const { location, revision, encryption, lineages, point, sizes } = source;
   const { ifNoBackup: _, ...settings } = restore;
@@ -86,7 +88,7 @@ export function latchSource(
  * Runs `job` again and again, and reports why it has found no backup. A side of a pair has other
  * choices than spec.bootstrap.restore, and gives them in `ofPair`.
  */
-export function awaitLookUp(facts: Facts, job: Job, result: NoBackup, ofPair?: Advice): Plan {
+export function awaitLookUp(facts: Facts, job: Job, result: NoBackup, ofPair?: Explained): Plan {
   const { kind, next } = result;
   const { message } = ofPair ?? result;
   if (kind !== "running" && next === undefined) {

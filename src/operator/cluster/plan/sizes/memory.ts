@@ -7,7 +7,7 @@
  * writes it to the StatefulSets' templates. If a pod does not fit, it lowers the requests again.
  */
 
-import { explainStop, type Problem } from "../../../types/index.ts";
+import { explainStop, type Problem, withLines } from "../../../types/index.ts";
 import {
   latchedMemoryRequestMiB,
   podName,
@@ -247,7 +247,10 @@ export function memoryProblem(facts: Facts): Problem<"MemoryNotGranted"> | undef
     ? ""
     : ". The member runs with less, so a node that is short of memory may evict it";
   const message = explainStop(
-    `the data needs a memory request of ${neededMiB}Mi, which not every member gets. Cause: ${cause}${risk}`,
+    withLines(
+      `the data needs a memory request of ${neededMiB}Mi, which not every member gets`,
+      `Cause: ${cause}${risk}`,
+    ),
     "make room for the members, or set spec.resources",
   );
   return { reason: "MemoryNotGranted", message };

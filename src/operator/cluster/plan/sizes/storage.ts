@@ -7,14 +7,15 @@
  */
 
 import {
-  type Advice,
   advise,
   type Condition,
+  type Explained,
   explain,
   explainStop,
   type MessageLine,
   type Problem,
   type Reason,
+  withLines,
 } from "../../../types/index.ts";
 import {
   fittingQuotaBytes,
@@ -132,7 +133,10 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
     ? (restartObstacle(facts.observed) ?? restart)
     : "a provider may limit expansions, as EBS does to four in 24 hours";
   const message = explainStop(
-    `volume ${name} has not grown to ${size}. Cause: ${expansion?.message ?? "no storage driver has answered"}; ${hint}`,
+    withLines(
+      `volume ${name} has not grown to ${size}`,
+      `Cause: ${expansion?.message ?? "no storage driver has answered"}; ${hint}`,
+    ),
     `correct what kubectl -n ${facts.cluster.metadata.namespace} describe pvc ${name} shows`,
     `set ${sizeField(facts.cluster)} back to ${capacity}`,
   );
@@ -145,7 +149,7 @@ export const refusedVolume = (facts: Facts): ObservedVolume | undefined =>
     (it) => it.capacity !== undefined && facts.observed.growthRefusals?.has(it.name),
   );
 
-export function growthRefusal(facts: Facts): Advice | undefined {
+export function growthRefusal(facts: Facts): Explained | undefined {
   const volume = refusedVolume(facts);
   if (volume === undefined) return undefined;
   return explain(

@@ -7,7 +7,13 @@
  */
 
 import { allowsUsage, isTrustedBy } from "../../../../pki/index.ts";
-import { explainStop, type TlsSetting, type TlsSource } from "../../../types/index.ts";
+import {
+  explainStop,
+  type Message,
+  type TlsSetting,
+  type TlsSource,
+  withLines,
+} from "../../../types/index.ts";
 import {
   type CertificateUse,
   certificateSource,
@@ -23,14 +29,14 @@ import { faultOf, nowMs, secretOf } from "../facts/credentials.ts";
 import { type Facts, stopPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 
-export const blocked = (message: string | undefined): Plan | undefined =>
+export const blocked = (message: Message | undefined): Plan | undefined =>
   message === undefined ? undefined : stopPlan("TLSSwitchBlocked", message, 5_000);
 
 /**
  * Either default would harm: refusing plain text cuts off today's clients, and accepting it leaves a
  * cluster open that its owner takes for protected.
  */
-export function undecidedPlaintext({ cluster }: Facts): string | undefined {
+export function undecidedPlaintext({ cluster }: Facts): Message | undefined {
   if (cluster.spec.tls?.client?.allowPlaintext !== undefined) return undefined;
   return explainStop(
     "the spec turns client TLS on, and does not say whether clients without a certificate keep their access",
@@ -87,7 +93,10 @@ function wrongUse(facts: Facts, [secret, usage, verifier]: CertificateUse): stri
 }
 
 /** Kubernetes refuses a pod whose container mounts a volume that the pod lacks. */
-export function mountedCertificates({ cluster }: Facts, portName: TlsPortName): string | undefined {
+export function mountedCertificates(
+  { cluster }: Facts,
+  portName: TlsPortName,
+): Message | undefined {
   const { containers = [], initContainers = [] } = cluster.spec.pod ?? {};
   const volume = `tls-${portName}`;
   const user = [...initContainers, ...containers].find(({ volumeMounts = [] }) =>
@@ -101,14 +110,17 @@ export function mountedCertificates({ cluster }: Facts, portName: TlsPortName): 
 }
 
 /** Without TLS, the operator's certificate no longer logs it in. */
-export function missingPassword(facts: Facts): string | undefined {
+export function missingPassword(facts: Facts): Message | undefined {
   const isEnabled = facts.voters.some((it) => it.probe?.clientPort?.authEnabled === true);
   if (!isEnabled || facts.observed.hasPassword === true) return undefined;
   const advice =
-    facts.observed.userProblem ??
     "name a Secret with the username and the password of a user who has the role root in spec.auth.secretRef.name";
   return explainStop(
-    "authentication is enabled, so without client TLS the operator and its backups would be locked out. Client TLS stays on until then",
+    withLines(
+      "authentication is enabled, so without client TLS the operator and its backups would be locked out",
+      "Client TLS stays on until then",
+      facts.observed.userProblem,
+    ),
     advice,
   );
 }
@@ -118,14 +130,17 @@ export function missingPassword(facts: Facts): string | undefined {
  * mode Secret is blocked only at the step at which both issuers are trusted, so that applications
  * can move to their new certificates.
  */
-export function lockedOutUsers(facts: Facts, to: TlsSetting): string | undefined {
+export function lockedOutUsers(facts: Facts, to: TlsSetting): Message | undefined {
   const { cluster, observed } = facts;
   const { certificateUsers: all = [] } = observed;
   if (!hasTls(cluster, "client")) return undefined;
   if (certificateSourceInSpec(cluster, "client")?.mode === "Disabled") {
     if (all.length === 0) return undefined;
     return explainStop(
-      "without client TLS no certificate logs in. Client TLS stays on until the users with certificates are deleted",
+      withLines(
+        "without client TLS no certificate logs in",
+        "Client TLS stays on until the users with certificates are deleted",
+      ),
       `replace ${usersText(all)} by users with authentication.type Password`,
     );
   }

@@ -6,7 +6,7 @@
  * members then restart with that image as in any rolling change.
  */
 
-import { explainStop } from "../../../types/index.ts";
+import { explainStop, withLines } from "../../../types/index.ts";
 import { imagePin, imageVersion, serverImage } from "../../objects/index.ts";
 import { type Facts, stepPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
@@ -21,7 +21,9 @@ export function upgradeOldMembers(facts: Facts): Plan | undefined {
   const why = `${old.map((it) => it.name).join(", ")} cannot accept plain text and TLS together`;
   const advice = upgradeAdvice(facts);
   if (advice !== undefined) {
-    return blocked(explainStop(`${why}. The switch of TLS starts after the upgrade`, advice));
+    return blocked(
+      explainStop(withLines(why, "The switch of TLS starts after the upgrade"), advice),
+    );
   }
   const upgradeImage = facts.context.defaultImage;
   const message = `upgrading the members to ${upgradeImage} before the switch of TLS: ${why}`;
