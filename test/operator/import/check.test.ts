@@ -50,7 +50,7 @@ const refusals: [RegExp, Harm][] = [
   ],
   [/list networkpolicies/, set({ network: "Forbidden" })],
   [/the 2 keys that begin with/, set({ oldCluster: { survey: { ...survey, reservedKeys: 2 } } })],
-  [/ECONNREFUSED\n.*peer ports, or /, set({ peerFault: "ECONNREFUSED" })],
+  [/ECONNREFUSED\.\n.*peer ports, or /, set({ peerFault: "ECONNREFUSED" })],
   [/is headless/, set({ serviceSpec: { clusterIP: "None" } })],
   [/needs a targetPort/, set({ serviceSpec: { ports: [{ port: 2379, targetPort: "etcd" }] } })],
   [/etcdctl member update old1/, firstPeer({ peerUrl: "http://localhost:2380" })],

@@ -115,7 +115,7 @@ test("a full cluster comes back from its own manifest, with a warning", () => {
   for (const world of [new RestoringWorld(sized(120, 100)), byKey]) {
     world.counted = { liveBytes: 120 * mebibyte };
     world.dbSizeBytes = 120 * mebibyte;
-    assert.match(world.outcome(), /^Completed .*120.0 MiB.*quota of 100.0 MiB/);
+    assert.match(world.outcome(), /^Completed .*\n.*120.0 MiB.*quota of 100.0 MiB/);
   }
 });
 

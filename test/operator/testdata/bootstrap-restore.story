@@ -19,7 +19,8 @@ run
   create Job a-m2-init
   = Available=False(Bootstrapping) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members none
-  = HashMismatch: The stored object is not what it should be
+  = HashMismatch: the data does not match its checksum
+  = The stored object is not what it should be.
   = No cluster was formed and the backup is untouched.
   = - To retry now, delete Job a-m2-init
   = - To restore an earlier state, name an older backup in source.location.key (kubectl quoin backup list shows them)
@@ -80,7 +81,8 @@ run
   create Job a-m2-init
   = Available=False(Bootstrapping) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members none
-  = AccessDenied: The stored object is not what it should be
+  = AccessDenied: the Job is denied access
+  = The stored object is not what it should be.
   = No cluster was formed and the backup is untouched.
   = - To retry now, delete Job a-m2-init
   = restore Restoring: starting restore bootstrap/c61b2fe5362d4cb1 with seed a-m2

@@ -37,7 +37,9 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=True(SwitchingAuth) Degraded=False(AsExpected) Reconciling
   = members a-m44*
-  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all. The backup has users without an EtcdUser: "leaver". If one was deleted after the backup, delete it again with etcdctl. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all
+  = The backup has users without an EtcdUser: "leaver". If one was deleted after the backup, delete it again with etcdctl.
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.
 # The seed of a new cluster has the cluster's token from the start, so the Service waits for it.
 create {auth: {enabled: true, secretRef: {name: a-root}}, bootstrap: {restore: {source: {backupRef: {name: b1}}}}}
 restores 1000000100

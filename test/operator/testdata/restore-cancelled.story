@@ -14,7 +14,8 @@ run
   delete PersistentVolumeClaim data-a-m44
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2*
-  = restore Failed: Cancelled by spec.cancel. The cluster was not changed.
+  = restore Failed: Cancelled by spec.cancel
+  = The cluster was not changed.
 volumes
   = data-a-m2 of token1
 # From the switch on, it goes on.
@@ -40,4 +41,5 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m93*
-  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.

@@ -37,7 +37,8 @@ run
   delete PersistentVolumeClaim data-a-m88
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m2* a-m36 a-m54
-  = restore Failed: The stored object is not what it should be
+  = restore Failed: the data does not match its checksum
+  = The stored object is not what it should be.
   = The cluster was not changed. Once the cause is fixed, create a new EtcdRestore.
 volumes
   = data-a-m2 of token1
@@ -84,7 +85,8 @@ run
   delete Pod a-m2-0
   = Available=True(QuorumHealthy) Progressing=True(Restoring) Degraded=True(RestoreFailed) Reconciling
   = members a-m2 a-m36* a-m54
-  = DestinationUnreachable: The stored object is not what it should be
+  = DestinationUnreachable: the Job cannot reach the storage
+  = The stored object is not what it should be.
   = No cluster was formed and the backup is untouched.
   = - To retry now, delete Job a-m156-init
   = restore Restoring: starting restore ns/r3/uid-r3 with seed a-m156
@@ -121,7 +123,8 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m156* a-m237 a-m255
-  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.
 volumes
   = data-a-m2 of token1, detached
   = data-a-m36 of token1, detached

@@ -63,7 +63,8 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m140 a-m158 a-m88*
-  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.
 volumes
   = data-a-m2 of token1, detached
   = data-a-m36 of token1, detached
@@ -75,4 +76,5 @@ volumes
 run
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m140 a-m158 a-m88*
-  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 3 members serve; HashKV at revision 1100 is the same on all
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.

@@ -56,4 +56,5 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m90*
-  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 1 members serve; HashKV at revision 1100 is the same on all
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.

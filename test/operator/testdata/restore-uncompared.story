@@ -39,4 +39,5 @@ run
   latch transition=Restore/Completed
   = Available=True(QuorumHealthy) Progressing=False(Stable) Degraded=False(AsExpected) Ready
   = members a-m44*
-  = restore Completed: 1 members serve; they did not answer HashKV in time (a member: timed out): compare them with etcdctl endpoint hashkv --cluster. The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups
+  = restore Completed: 1 members serve; they did not answer HashKV in time (a member: timed out): compare them with etcdctl endpoint hashkv --cluster
+  = The former data, last seen at revision 5, exists only on the old volumes (label quoin.dev/detached-from=a) and in other backups.
