@@ -14,8 +14,11 @@ const sharedWords: Record<string, readonly string[]> = {
   // The protocol of etcd and of gRPC. Quoin sends the same texts, and reads them from etcd too.
   "client/watch.ts": ["rpc error: code = "],
   "commands/undo/writer.ts": ["message larger than max"],
+  "peer/pipeline.ts": ["cannot process message from removed member"],
   "server/cluster/forward-promote.ts": ["in sync"],
   "server/peer-routes.ts": ["etcdserver: "],
+  // The line by which `quoin past` names its port. It is a protocol between releases.
+  "plugin/undo/past-job.ts": ["serving the past on port"],
   // The labels of PEM.
   "backup/encryption/key-files.ts": ["-----BEGIN AGE "],
   "lib/secrets/age-file.ts": ["-----BEGIN AGE "],
@@ -70,7 +73,6 @@ const notDoneYet: readonly string[] = [
   "backup/features.ts",
   "backup/flags/parse.ts",
   "backup/terminal.ts",
-  "commands/look-back/stored/storage.ts",
   "operator/backup/plan/backup.ts",
   "operator/cluster/observe/recovery/standby.ts",
   "operator/cluster/observe/workloads/reduce.ts",
@@ -89,6 +91,8 @@ interface Pattern {
   readonly file: string;
   /** The runs of literal text in it. */
   readonly runs: readonly string[];
+  /** The constant that holds the text, if code searches for one. */
+  readonly constant?: string;
 }
 
 interface Finding {
@@ -102,6 +106,8 @@ interface Scan {
   readonly searches: Finding[];
   /** Every string that is no pattern, and every part of a template. */
   readonly written: string[];
+  /** The texts of the files' top-level constants, by name. Files may share a name. */
+  readonly constants: Map<string, string[]>;
 }
 
 const searchesItself =
@@ -160,16 +166,21 @@ function namesIn(node: ts.Node): string[] {
   return names;
 }
 
-function scanFile(file: string, tree: ts.Node, { patterns, searches, written }: Scan): void {
+function scanFile(
+  file: string,
+  tree: ts.Node,
+  { patterns, searches, written, constants }: Scan,
+): void {
   const patternNodes = new Set<ts.Node>();
-  const constants = new Map<string, ts.Node>();
   const addPattern = (node: ts.Node, runs: string[]): void => {
     patternNodes.add(node);
     if (runs.length > 0) patterns.push({ file, runs });
   };
   const visit = (node: ts.Node): void => {
-    if (ts.isVariableDeclaration(node) && node.initializer && ts.isIdentifier(node.name))
-      constants.set(node.name.text, node.initializer);
+    if (ts.isVariableDeclaration(node) && node.initializer && ts.isIdentifier(node.name)) {
+      const isTopLevel = ts.isSourceFile(node.parent.parent.parent);
+      if (isTopLevel) constants.getOrInsert(node.name.text, []).push(...textsOf(node.initializer));
+    }
     if (ts.isRegularExpressionLiteral(node))
       addPattern(node, runsOfRegExp(node.text.slice(1, node.text.lastIndexOf("/"))));
     if (ts.isNewExpression(node) && node.expression.getText() === "RegExp" && node.arguments?.[0])
@@ -177,8 +188,8 @@ function scanFile(file: string, tree: ts.Node, { patterns, searches, written }: 
     for (const operand of comparedIn(node)) addPattern(operand, textsOf(operand));
     const { subject, pattern } = searchIn(node) ?? {};
     if (subject && pattern) {
-      const value = (ts.isIdentifier(pattern) && constants.get(pattern.text)) || pattern;
-      addPattern(pattern, textsOf(value));
+      if (ts.isIdentifier(pattern)) patterns.push({ file, runs: [], constant: pattern.text });
+      addPattern(pattern, textsOf(pattern));
       if (namesIn(subject).some((it) => messageName.test(it)) && !layout.test(pattern.getText()))
         searches.push({ file, text: node.getText().replace(/\s+/g, " ") });
     }
@@ -189,7 +200,7 @@ function scanFile(file: string, tree: ts.Node, { patterns, searches, written }: 
 }
 
 function scan(texts: Record<string, string>): Scan {
-  const found: Scan = { patterns: [], searches: [], written: [] };
+  const found: Scan = { patterns: [], searches: [], written: [], constants: new Map() };
   const entries = Object.entries(texts);
   // The parser is another process, and one request for all files is far quicker than one for each.
   const parsed = compiler.batch(
@@ -211,10 +222,10 @@ function phrasesOf(run: string): string[] {
 }
 
 /** The runs of the patterns that also stand in a string that the same sources write. */
-function sharedRuns({ patterns, written }: Scan): Finding[] {
+function sharedRuns({ patterns, written, constants }: Scan): Finding[] {
   const all = written.join("\0");
-  return patterns.flatMap(({ file, runs }) =>
-    runs
+  return patterns.flatMap(({ file, runs, constant = "" }) =>
+    (constants.get(constant) ?? runs)
       .filter((run) => phrasesOf(run).some((phrase) => all.includes(phrase)))
       .map((text) => ({ file, text })),
   );
@@ -296,11 +307,12 @@ test("the checks find the patterns that Quoin 0.16 had", () => {
 });
 
 test("the checks find each way to read a sentence", () => {
-  const writing = "const text = `the member has no leader, since ${time}`;";
+  const writing = "export const text = `${name}: the member has no leader`;";
   for (const reading of [
     `text === "has no leader"`,
     `switch (text) { case "has no leader": }`,
     `const words = "no leader"; text.includes(words)`,
+    `import { text } from "./writing.ts"; line.startsWith(text)`,
     "text.startsWith(`${name} has no leader`)",
     String.raw`new RegExp("member\\s+has no \\w+")`,
   ]) {

@@ -284,11 +284,8 @@ function explained(error: unknown): unknown {
     error.name === "ReplayError" ||
     "syscall" in error;
   if (!isExpected) return error;
-  return new CommandError(exitCode.error, inOwnTerms(goMessageOf(error)));
+  // The refusal lists its candidates with the flags of a restore.
+  const isChoice = error instanceof BackupError && error.code === "AmbiguousSource";
+  const hint = isChoice ? "\nTo choose a backup here, write backup:KEY in place of --key=KEY." : "";
+  return new CommandError(exitCode.error, goMessageOf(error) + hint);
 }
-
-/** The messages of a lookup are worded for a restore. */
-const inOwnTerms = (text: string): string =>
-  text
-    .replace(/Nothing was restored( from it)?/, "Nothing was changed")
-    .replaceAll(" --key=", " backup:");
