@@ -108,7 +108,9 @@ test("a stored reason of another release is shown, and then replaced", () => {
     run(world);
     const { status } = world.cluster;
     const conditions = status?.conditions?.map((it) => ({ ...it, status: "True", reason }));
-    world.cluster = { ...world.cluster, status: { ...status, conditions } } as EtcdCluster;
+    const problems = [{ reason, severity: "Error", message: "something is wrong" }];
+    const stored = { ...status, conditions, problems };
+    world.cluster = { ...world.cluster, status: stored } as EtcdCluster;
     const view = { cluster: world.cluster, schedules: [], backups: [], restores: [] };
     const shown = describeCluster(view, Date.parse(now));
     assert.match(shown, new RegExp(`Degraded +True ${reason},[^]*docs/runbooks/${page}.md`));
