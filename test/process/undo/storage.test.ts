@@ -73,6 +73,21 @@ test("another cluster takes a backup only with consent, and nobody takes a damag
   assert.match((await site.run("quoin diff --all --from other.db", 1)).stderr, /is damaged/);
 });
 
+test("if two clusters of one name have backups, the refusal says how to choose one", async () => {
+  await using other = await Site.start(quoin);
+  mkdirSync(join(site.folder, "shared"));
+  const place = `--directory=${site.folder}/shared --cluster=ns/orders`;
+  for (const [lineage, { member }] of Object.entries({ one: site, two: other })) {
+    await site.run(
+      `quoin backup save ${place} --endpoints=${member.endpoint} --lineage=${lineage}`,
+    );
+  }
+  const { stderr } = await site.run(`quoin diff --all --from backup:newest ${place}`, 1);
+  assert.match(stderr, /backup:KEY in place of --key=KEY/);
+  const [, key] = /--key=(\S+) has cluster/.exec(stderr) ?? assert.fail(stderr);
+  await site.run(`quoin diff a/00001 --from backup:${key} ${place}`);
+});
+
 test("a signal leaves nothing in the scratch folder", async () => {
   const { child, ended } = site.spawn(
     `quoin diff --all --from backup:newest ${storage}`,

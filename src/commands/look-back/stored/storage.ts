@@ -87,8 +87,7 @@ export class LocalStorage implements Disposable {
     try {
       for await (const part of this.#answer(question)) {
         signal.throwIfAborted();
-        for (const text of this.#warnings.splice(0))
-          yield { kind: "warning", text: inOwnTerms(text) };
+        for (const text of this.#warnings.splice(0)) yield { kind: "warning", text };
         if ("page" in part) this.#countGarbage(garbageOf(part.page));
         yield part;
       }
