@@ -7,15 +7,14 @@ import { after, before, test } from "node:test";
 import { firstRelease, latestRelease } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
 import { resources, type StatefulSet } from "../src/operator/types/index.ts";
+import { upgradeBeforeDefinitions } from "./parts/before-definitions.ts";
 import { keepsGrants, losesGrants, startCompanyIssuer, unlistedSpec } from "./parts/grants.ts";
 import {
   condition,
   createNamespace,
   deleteNamespace,
   image,
-  installOperator,
   installRelease,
-  kubectl,
   leadingOperator,
   loadRelease,
   MemberDisk,
@@ -133,11 +132,10 @@ test(
 );
 
 test(
-  "today's definitions and operator replace the earlier ones while clients write",
+  "today's operator waits for its definitions, and then takes over, while clients write",
   on(latest.secure, async (t) => {
     await using writers = new Writers(await latest.secure.access(), "during/");
-    await kubectl(["apply", "--server-side", "-f", "crds"]);
-    await installOperator();
+    await upgradeBeforeDefinitions(latest.plain);
     await leads(image);
     await isTakenOver(latest.secure);
     await writers.progress(20);

@@ -4091,7 +4091,7 @@ spec:
                   properties:
                     client: {type: string}
                     peer: {type: string}
-                    awaitsSpec: {type: boolean, description: "True while the operator waits for you to restore spec.tls, after an older definition dropped it."}
+                    awaitsSpec: {type: boolean, description: "Has no effect. An earlier operator may have set it."}
                     peerHostname: {type: string, description: "The name that a certificate must be valid for on the peer port."}
                 auth:
                   description: The state of authentication, and the clients that connect.

@@ -41,13 +41,12 @@ const sharedWords: Record<string, readonly string[]> = {
 const readersOfOthers: Record<string, readonly string[]> = {
   "Kubernetes and kubectl": [
     "operator/check.ts",
-    "operator/cluster/definition.ts",
+    "operator/definitions/check.ts",
     "operator/cluster/observe/workloads/events.ts",
     "operator/cluster/observe/workloads/memory.ts",
     "operator/kubeconfig/kubectl.ts",
     "operator/runtime/kube-api.ts",
     "operator/runtime/kube-error.ts",
-    "plugin/import/create.ts",
     "plugin/tunnel.ts",
   ],
   "the clouds and their proxies": [

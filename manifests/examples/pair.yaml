@@ -4,8 +4,6 @@ apiVersion: quoin.dev/v1alpha1
 kind: EtcdCluster
 metadata:
   name: orders
-  annotations:
-    quoin.dev/pair: "true" # lets the operator notice if older definitions drop spec.pair
 spec:
   pair:
     sides: [shop/orders, dr/orders]
@@ -25,8 +23,6 @@ apiVersion: quoin.dev/v1alpha1
 kind: EtcdBackupSchedule
 metadata:
   name: nightly
-  annotations:
-    quoin.dev/encrypted: "true"
 spec:
   clusterRef: {name: orders}
   schedule: "0 3 * * *"

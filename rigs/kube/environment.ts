@@ -274,7 +274,7 @@ export function hastyClock(): Clock & { skip(ms: number): void } {
   };
 }
 
-/** Removes a field of status, which is then as an older operator or definition left it. */
+/** Removes a field of status, which is then as an older operator left it. */
 export const dropStatus = (name: string, field: string, namespace = "default"): Promise<unknown> =>
   api.patch({ ...resources.etcdClusters, subresource: "status" }, namespace, name, {
     status: { [field]: null },

@@ -2,7 +2,12 @@
 
 import { messageOf } from "../lib/caught.ts";
 import { type Clock, pause } from "../ports/index.ts";
-import { checkDefinition } from "./cluster/definition.ts";
+import {
+  checkNamespaces,
+  findOutdated,
+  outdatedMessage,
+  ownResources,
+} from "./definitions/check.ts";
 import type { OperatorOptions } from "./options.ts";
 import { type KubeApi, KubeError, type Resource } from "./runtime/index.ts";
 import { type KubeObject, resources } from "./types/index.ts";
@@ -20,8 +25,8 @@ interface CheckPorts {
 type Lease = KubeObject<{ readonly holderIdentity?: string }>;
 
 /**
- * Checks that Quoin's resources are readable in every watched namespace, that the CRD is not too
- * old, and that an operator renews the leader's Lease. Prints one line for each check. Resolves to
+ * Checks that Quoin's resources are readable in every watched namespace, that no CRD is
+ * outdated, and that an operator renews the leader's Lease. Prints one line for each check. Resolves to
  * 0 if all pass within a minute, else to 1.
  */
 export async function checkInstallation(
@@ -54,19 +59,20 @@ async function runChecks(
 ): Promise<Finding[]> {
   const { watchNamespaces } = options;
   const namespaces = watchNamespaces.length > 0 ? watchNamespaces : [undefined];
-  const ours = Object.values(resources).filter(({ group }) => group === "quoin.dev");
   const lists = namespaces.flatMap((namespace) =>
-    ours.map(async (resource) => {
+    ownResources.map(async (resource) => {
       const what = `${resource.plural} in ${namespace ?? "all namespaces"}`;
       const { items } = await api.list(resource, { namespace }).catch(nameMissing(resource));
       return `${what} can be read (${items.length} found)`;
     }),
   );
-  const watchedNamespace = watchNamespaces[0] ?? options.leaderElectionNamespace;
-  const definition = checkDefinition(api, watchedNamespace).catch(
-    nameMissing(resources.etcdClusters),
-  );
-  return Promise.all([...lists, definition, leader()].map(toFinding));
+  return Promise.all([...lists, checkDefinitions(options, api), leader()].map(toFinding));
+}
+
+async function checkDefinitions(options: OperatorOptions, api: KubeApi): Promise<string> {
+  const outdated = await findOutdated(api, checkNamespaces(options));
+  if (outdated.length > 0) throw new Error(outdatedMessage(outdated));
+  return "the definitions have every field of this operator's";
 }
 
 /** Adds the CRD's name to a 404, because the API server's message does not have it. */

@@ -2,6 +2,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
 import { type BackupMetrics, createBackupMetrics, forgetBackups } from "./backup/metrics.ts";
 import { ClusterMetrics } from "./cluster/metrics.ts";
+import { type DefinitionFacts, registerDefinitionMetric } from "./definitions/metric.ts";
 
 export interface OperatorMetrics {
   readonly registry: Registry;
@@ -23,6 +24,7 @@ export function createMetrics(
   queueDepth: () => number,
   watchSilence: () => ReadonlyMap<string, number>,
   wallMs: () => number,
+  definitions: DefinitionFacts = { state: () => ({ kind: "Unchecked" }), clusters: () => [] },
 ): OperatorMetrics {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
@@ -46,6 +48,7 @@ export function createMetrics(
   });
   const backup = createBackupMetrics(registry, wallMs);
   const cluster = new ClusterMetrics(registry);
+  registerDefinitionMetric(registry, definitions);
   return {
     registry,
     backup,

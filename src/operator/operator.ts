@@ -15,6 +15,9 @@ import { BackupController, BackupScheduleController } from "./backup/controller.
 import { ClusterController } from "./cluster/controller.ts";
 import type { ObserveContext } from "./cluster/observe/index.ts";
 import { VolumeController } from "./cluster/volume-controller.ts";
+import { checkNamespaces, ownResources } from "./definitions/check.ts";
+import { DefinitionGate } from "./definitions/gate.ts";
+import { WaitingStatus } from "./definitions/status.ts";
 import type { AuthAdmin, EtcdAdmin } from "./etcd/index.ts";
 import { createMetrics } from "./metrics.ts";
 import type { OperatorOptions } from "./options.ts";
@@ -73,6 +76,8 @@ export class Operator {
   readonly #queue: WorkQueue;
   readonly #informers: readonly Watch[];
   readonly #context: ReconcileContext & { readonly cache: KubeCache; readonly random: Random };
+  readonly #gate: DefinitionGate;
+  readonly #waitingStatus: WaitingStatus;
   readonly #election: Election | undefined;
   /** Keyed by the first part of a queue key. */
   readonly #controllers: ReadonlyMap<string, KindController>;
@@ -96,7 +101,16 @@ export class Operator {
       () => this.#queue.depth,
       () => this.#silentSeconds(),
       () => clock.wallMs(),
+      {
+        state: () => this.#gate.state,
+        clusters: () => this.#cachedObjects(resources.etcdClusters),
+      },
     );
+    this.#gate = new DefinitionGate({
+      ...deps,
+      namespaces: checkNamespaces(options),
+      onOpen: () => this.#relistOwnResources(),
+    });
     if (options.leaderElect) {
       this.#election = new Election({
         api,
@@ -107,11 +121,11 @@ export class Operator {
         identity: options.identity,
       });
     }
-    const cache = new KubeCache(api, (resource, namespace) =>
+    const cache = new KubeCache(this.#gate.api, (resource, namespace) =>
       this.#informerOf(resource, namespace),
     );
     const shared = {
-      api,
+      api: this.#gate.api,
       cache,
       etcd,
       clock,
@@ -130,6 +144,13 @@ export class Operator {
     const foreign = this.#metrics.foreignNamespaces;
     const claims = this.#election && new NamespaceClaims({ ...deps, installation, foreign });
     this.#context = { ...shared, claims };
+    this.#waitingStatus = new WaitingStatus({
+      ...shared,
+      api,
+      claims,
+      gate: this.#gate,
+      cached: (resource) => this.#cachedObjects(resource),
+    });
     const controllers: readonly KindController[] = [
       new ClusterController(shared),
       new RestoreController(shared),
@@ -161,7 +182,10 @@ export class Operator {
     await using _metrics = await serveMetrics(metricsBindAddress, this.#metrics.registry);
     const stop = new AbortController();
     const ended = AbortSignal.any([signal, stop.signal]);
+    // This comes first, so that the informers need no second list if it passes.
+    await this.#gate.check(ended);
     const watches = this.#informers.map(({ informer }) => informer.run(ended));
+    const checks = this.#gate.run(ended);
     try {
       await this.#election?.acquire(signal);
       if (signal.aborted) return "stopped";
@@ -169,17 +193,18 @@ export class Operator {
       this.#isLeading = true;
       const workers = Array.from({ length: this.#options.workers }, () => this.#work(ended));
       const maintenance = this.#maintain(ended);
+      const waitingStatus = this.#waitingStatus.run(ended);
       const outcome = await this.#lead(signal);
       // Running reconciles end at their next request; the lease is released only after them.
       stop.abort();
       this.#queue.close();
-      await Promise.all([...workers, maintenance]);
+      await Promise.all([...workers, maintenance, waitingStatus]);
       if (outcome === "stopped") await this.#election?.release();
       return outcome;
     } finally {
       stop.abort();
       this.#queue.close();
-      await Promise.all(watches);
+      await Promise.all([...watches, checks]);
       this.#deps.etcd.close();
       this.#deps.api.close();
     }
@@ -199,7 +224,8 @@ export class Operator {
       // A check may need no I/O at all. Thousands in a row must not hold up the renewal of the Lease.
       await setImmediate();
       const key = await this.#queue.take();
-      if (key === undefined) return;
+      await this.#gate.untilOpen(signal);
+      if (key === undefined || signal.aborted) return;
       const { controller, namespace, name } = this.#parse(key);
       const wait = this.#waits.get(key) ?? new Wait(this.#context, "earlier");
       this.#waits.set(key, wait);
@@ -313,6 +339,12 @@ export class Operator {
       for (const { metadata } of this.#informerOf(resource, namespace)?.values() ?? [])
         this.#queue.add(`${kind}/${metadata.namespace}/${metadata.name}`);
     }
+  }
+
+  /** What was cached under an older CRD lacks the fields that it hid. */
+  #relistOwnResources(): void {
+    for (const { resource, informer } of this.#informers)
+      if (ownResources.includes(resource)) informer.relist();
   }
 
   /** The cached objects of a kind. */

@@ -4,6 +4,7 @@ import { printable } from "../lib/text/printable.ts";
 import { type KubeError, orUndefined, type Resource } from "../operator/runtime/index.ts";
 import {
   type KubeObject,
+  managedCondition,
   progressShare,
   progressText,
   type WorkProgress,
@@ -53,6 +54,8 @@ export async function follow<T extends KubeObject<unknown, { readonly progress?:
     if (lines.length > 0) output.status([...lines, ...flagReminder(context)], progress);
     if (object.status === undefined && clock.nowMs() - startedMs >= unobservedWarningMs)
       output.line(`the operator has not seen this ${resource.kind} yet; is it running?`);
+    const unmanaged = managedCondition(object);
+    if (unmanaged !== undefined) output.line(unmanaged.message);
     const end = reporter.end(object);
     if (end !== undefined) {
       output.line(end.ok ? end.text : withReminder(end.text, context));

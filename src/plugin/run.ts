@@ -1,7 +1,8 @@
 /** The plugin as a program: arguments in, exit code out. */
 
 import { type Program, runProgram, type Subcommand, UsageError } from "../cli/index.ts";
-import { KubeError } from "../operator/runtime/index.ts";
+import { quoinVersion } from "../lib/version.ts";
+import { KubeError, unknownFields } from "../operator/runtime/index.ts";
 import { commandGroups, type PluginCommand } from "./commands/commands.ts";
 import { globalFlags } from "./commands/flags.ts";
 import { givenFlags, readLine } from "./commands/line.ts";
@@ -22,9 +23,15 @@ export async function runPlugin(argv: readonly string[], io: PluginIo): Promise<
     });
   } catch (error) {
     if (!(error instanceof Refusal || error instanceof KubeError)) throw error;
-    stderr(`kubectl quoin: ${error.message}\n`);
+    stderr(`kubectl quoin: ${failureText(error)}\n`);
     return 1;
   }
+}
+
+function failureText(error: Refusal | KubeError): string {
+  const unknown = unknownFields(error);
+  if (unknown.length === 0) return error.message;
+  return `upgrade the operator and its CRDs to ${quoinVersion}: the installed CRDs lack ${unknown.join(", ")}, so the API server has refused the request`;
 }
 
 const nameOf = ({ use }: Pick<PluginCommand, "use">): string => use.replace(/ .*/, "");

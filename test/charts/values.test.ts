@@ -93,17 +93,13 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
     restore: { ...shared, source: { location: { ...destination, key: "k" } } },
   });
 
-  // It also refuses StartEmpty beside these, and an older one would drop them.
-  for (const [mark, asked] of [
-    ["quoin.dev/standby", { standby: {}, source: {} }],
-    ["quoin.dev/targeted", { source: { targetRevision: 5 } }],
-  ] as const) {
+  // It also refuses StartEmpty beside these.
+  for (const asked of [{ standby: {}, source: {} }, { source: { targetRevision: 5 } }]) {
     const spec = { bootstrap: { restore: asked } };
     const made = (await render("etcd-cluster", { ...values, spec })).get("EtcdCluster r");
     assert.deepEqual(made?.spec.bootstrap, {
       restore: { ...shared, ...asked, source: { location: destination, ...asked.source } },
     });
-    assert.equal(made?.metadata.annotations?.[mark], "true");
   }
 
   const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
@@ -116,23 +112,13 @@ test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
   assert.match(unproven.errors, /takes only verified backups/);
 });
 
-test("a pair has its annotation, and must name the release's cluster", { skip }, async () => {
+test("a pair must name the release's cluster", { skip }, async () => {
   const { namespace } = (await render("etcd-cluster", {})).get("EtcdCluster r")?.metadata ?? {};
   const pair = { sides: [`${namespace}/r`, "dr/r"], primary: "dr/r" };
   const all = { schedule: "@daily", continuous: {}, destination: { s3: { bucket: "backups" } } };
   const values = { spec: { pair }, schedules: { all }, restoreFromSchedule: "all" };
   const made = (await render("etcd-cluster", values)).get("EtcdCluster r");
   assert.deepEqual(made?.spec.pair, pair);
-  assert.equal(made?.metadata.annotations?.["quoin.dev/pair"], "true");
   const renamed = await template("etcd-cluster", { ...values, name: "other" });
   assert.match(renamed.errors, /put \S+\/other into spec.pair.sides/);
-});
-
-test("an opt-out of replacing sick members also shows in an annotation", { skip }, async () => {
-  const marks = [];
-  for (const spec of [{}, { repair: { sickMembers: true } }, { repair: { sickMembers: false } }]) {
-    const cluster = (await render("etcd-cluster", { spec })).get("EtcdCluster r");
-    marks.push(cluster?.metadata.annotations?.["quoin.dev/keeps-sick-members"]);
-  }
-  assert.deepEqual(marks, [undefined, undefined, "true"]);
 });

@@ -59,8 +59,6 @@ interface Scene {
   /** The value of QUOIN_STORAGE. */
   readonly variable?: string;
   readonly isOpenShift?: boolean;
-  /** The EtcdBackup definition has neither spec.encryption nor spec.lock, and the EtcdRestore neither a target nor spec.sourceCluster. */
-  readonly isOld?: boolean;
   /** The user interrupts the command when its Job is created. */
   readonly interrupts?: boolean;
 }
@@ -84,11 +82,9 @@ async function quoin(command: string, scene: Scene = {}) {
       items: labelSelector.includes("job-name") ? [jobPod] : all(resource),
     }),
     async create(_resource: Resource, wanted: EtcdBackup, _signal?: AbortSignal, mode?: string) {
-      const { encryption: _e, lock: _l, sourceCluster: _s, ...oldSpec } = Object(wanted.spec);
       const kept = {
         ...wanted,
         metadata: { ...wanted.metadata, uid: "made" },
-        ...(scene.isOld && { spec: { ...oldSpec, source: {} } }),
       };
       if (mode === undefined) made.push(kept);
       if (scene.interrupts) stop.abort();
@@ -208,14 +204,7 @@ test("QUOIN_STORAGE is used only by a command that has no other storage", async 
   }
 });
 
-test("a backup is never created without its schedule's lock", async () => {
-  const objects = [cluster("orders"), schedule("daily", { lock: { period: "1h" } })];
-  const { code, errors, request } = await quoin("backup orders", { objects, isOld: true });
-  assert.deepEqual([code, request], [1, undefined]);
-  assert.match(errors, /Quoin 0.3 .*EtcdBackup .*spec.lock/);
-});
-
-test("an encrypted backup is marked, and is never created as a plain one", async () => {
+test("a backup gets the keys of its schedule or of its flags", async () => {
   const encryption = { identitySecretRef: { name: "keys" } };
   const objects = [cluster("orders"), schedule("daily", { encryption })];
   for (const [flags, wanted] of [
@@ -223,10 +212,7 @@ test("an encrypted backup is marked, and is never created as a plain one", async
     [" --encrypt-to=age1a --encrypt-to=age1b", { recipients: ["age1a", "age1b"] }],
   ] as const) {
     const made = (await quoin(`backup orders${flags}`, { objects })).request as EtcdBackup;
-    assert.deepEqual(
-      [made.spec.encryption, made.metadata.annotations],
-      [wanted, { "quoin.dev/encrypted": "true" }],
-    );
+    assert.deepEqual(made.spec.encryption, wanted);
   }
   const { metadata, ...plain } = schedule("daily");
   const dropped = {
@@ -235,8 +221,6 @@ test("an encrypted backup is marked, and is never created as a plain one", async
   };
   const lost = await quoin("backup orders", { objects: [cluster("orders"), dropped] });
   assert.deepEqual([lost.code, lost.request], [1, undefined]);
-  const old = await quoin("backup orders", { objects, isOld: true });
-  assert.deepEqual([old.code, old.request], [1, undefined]);
   const { code, errors } = await quoin("backup orders --encrypt-to=AGE-SECRET-KEY-1X", { objects });
   assert.deepEqual([code, errors.includes("AGE-SECRET")], [2, false]);
 });
@@ -316,10 +300,9 @@ test("a restore in place refuses another cluster's backup, and the flag in the m
       { location: { s3, key: `p/shop/payments/${file}` } },
     ],
   ] as const) {
-    const restore = (more = "", isOld = false) =>
+    const restore = (more = "") =>
       quoin(`restore orders --in-place ${flag}${more}`, {
         objects,
-        isOld,
         stored: [backupAt(file)],
       });
     const refused = await restore();
@@ -327,7 +310,6 @@ test("a restore in place refuses another cluster's backup, and the flag in the m
     const [advised] = / --source-cluster=\S+/.exec(refused.errors) ?? [];
     const { spec } = (await restore(advised)).request as EtcdRestore;
     assert.deepEqual([spec.source, spec.sourceCluster], [source, "shop/payments"]);
-    assert.match((await restore(advised, true)).errors, /0.17 .* drops spec.sourceCluster/);
   }
   const third = await quoin("restore orders --in-place --backup=night --source-cluster=x", {
     objects,
@@ -349,7 +331,6 @@ test("restore sends its target in UTC, and prints how it read the time", async (
     history: "h1",
   };
   assert.deepEqual((request as EtcdRestore).spec.source, source);
-  assert.deepEqual(request?.metadata.annotations, { "quoin.dev/targeted": "true" });
   const { spec } = (await restore("--storage=s3://b --to=12")).request as EtcdRestore;
   assert.deepEqual(spec.source, { location: { s3 }, targetRevision: 12 });
   assert.match((await restore("--schedule=daily --to=2d")).text, /2d ago/);
@@ -371,9 +352,6 @@ test("restore sends its target in UTC, and prints how it read the time", async (
   assert.match((await restore("--schedule=daily", archived)).text, newest);
   assert.doesNotMatch((await restore("--schedule=daily --to=10m", archived)).text, newest);
   assert.doesNotMatch((await restore("--schedule=daily")).text, newest);
-  const old = await restore("--schedule=daily --to=10m", { isOld: true });
-  assert.deepEqual([old.code, old.request], [1, undefined]);
-  assert.match(old.errors, /drops the source's target/);
 });
 
 test("the restore that EarlierDataFound prints has the whole storage, the key and the identity", async () => {

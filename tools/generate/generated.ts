@@ -7,7 +7,7 @@ import { flagsPage } from "./flags-page.ts";
 import { memberRules } from "./member-rules.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { definitionTexts, readDefinitions } from "./read-crds.ts";
-import { resourceTypes } from "./resource-types.ts";
+import { allFieldsFile, resourceTypes } from "./resource-types.ts";
 import { readTypeHints } from "./type-hints.ts";
 import { valuesSchema } from "./values-schema.ts";
 import { versionedFiles } from "./versioned.ts";
@@ -29,6 +29,7 @@ export function generatedFiles(): Record<string, string> {
     "manifests/standalone/quoin-members.json": dashboardJson(membersDashboard),
     "manifests/standalone/quoin-rules.yaml": memberRules(),
     ...resourceTypes(definitions, readTypeHints()),
+    "src/operator/types/generated/fields.ts": allFieldsFile(definitions),
     ...definitionFiles(),
     ...versionedFiles(),
   };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { dirname, relative } from "node:path";
-import type { Definition } from "./read-crds.ts";
+import type { Definition, Schema } from "./read-crds.ts";
 import { HintTable, type TypeHints } from "./type-hints.ts";
 import {
   declarationText,
@@ -91,4 +91,30 @@ function checksOf(replacements: readonly Replacement[]): string[] {
     const name = fields[0]?.path.replaceAll(".", "_");
     return `${comment}\nexport type ${name} = NoMismatch<Mismatch<${pair}>>;`;
   });
+}
+
+/** A value that has every field of the schema. The check reads only names, so the leaves are null. */
+function skeleton({ properties, items, additionalProperties }: Schema): unknown {
+  if (properties !== undefined)
+    return Object.fromEntries(Object.entries(properties).map(([name, it]) => [name, skeleton(it)]));
+  const inner = skeletonOrNull(items ?? additionalProperties);
+  if (inner === null) return null;
+  return items === undefined ? { key: inner } : [inner];
+}
+
+const skeletonOrNull = (schema: Schema | undefined): unknown => (schema ? skeleton(schema) : null);
+
+/** For the operator's check of the installed definitions. */
+export function allFieldsFile(definitions: readonly Definition[]): string {
+  const rows = definitions.map(({ kind, schema: { properties = {} } }) => {
+    const { spec, status } = properties;
+    const fields = { spec: skeletonOrNull(spec), status: skeletonOrNull(status) };
+    return `  ${kind}: ${JSON.stringify(fields)},\n`;
+  });
+  return `// Generated from crds/ by \`npm run generate\`. Do not edit.
+
+/** By kind: a spec and a status with every field of the CRD. */
+export const allFields: Readonly<Record<string, object>> = {
+${rows.join("")}};
+`;
 }

@@ -129,14 +129,8 @@ fields:
   status.ipFamilyPolicy: {enum: [PreferDualStack]}
   status.ipFamilyPolicy, status.podDefaults, status.resilienceDefaults: {note: Absent in clusters of older operators.}
   status.podDefaults: {note: The defaults are in cluster/objects/pod.ts.}
-  status.resilienceDefaults:
-    note: It is not part of `podDefaults`, so that a CRD that drops spec.repair.sickMembers drops this default too.
   status.tls: {name: LatchedTls, required: [client, peer]}
   status.tls.client, status.tls.peer: {type: TlsMode}
-  tls.awaitsSpec:
-    note: >-
-      The existing certificates show that spec.tls had extra hosts or a duration. The operator changes nothing
-      meanwhile, or it would issue certificates without those.
   tls.peerHostname: {note: The operator sets it only once the members' certificate is known to have that name.}
   status.auth: {name: AuthStatus, note: The controller in auth/ writes it. The cluster's controller carries it over.}
   status.auth.enabled: {note: Absent if that is not known.}

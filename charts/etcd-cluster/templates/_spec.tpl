@@ -14,7 +14,7 @@
   {{- end }}
   {{- $restore := pick $schedule "encryption" "job" }}
   {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
-  {{- if not (or (dig "bootstrap" "restore" "source" "location" "key" "" $spec) (include "etcd-cluster.restoreMarks" $)) }}
+  {{- if not (or (dig "bootstrap" "restore" "source" "location" "key" "" $spec) (include "etcd-cluster.hasTargetOrStandby" $)) }}
     {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
   {{- end }}
   {{- $bootstrap := mergeOverwrite (dict "restore" (deepCopy $restore)) (default dict $spec.bootstrap) }}
@@ -23,13 +23,9 @@
 {{- toYaml $spec }}
 {{- end -}}
 
-{{- /* An older definition drops a target and standby. The operator then sees these annotations, and starts no member. */}}
-{{- define "etcd-cluster.restoreMarks" -}}
+{{- /* Not empty if the restore names a point in the archive, or makes a standby. */}}
+{{- define "etcd-cluster.hasTargetOrStandby" -}}
 {{- $restore := dig "bootstrap" "restore" dict .Values.spec }}
-{{- if pick (default dict $restore.source) "targetTime" "targetRevision" "targetIndex" "history" }}
-quoin.dev/targeted: "true"
-{{- end }}
-{{- if hasKey $restore "standby" }}
-quoin.dev/standby: "true"
-{{- end }}
+{{- $target := pick (default dict $restore.source) "targetTime" "targetRevision" "targetIndex" "history" }}
+{{- if or $target (hasKey $restore "standby") }}true{{ end }}
 {{- end -}}

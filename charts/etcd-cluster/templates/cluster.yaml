@@ -15,20 +15,11 @@ metadata:
     {{- with .Values.annotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-    {{- with include "etcd-cluster.restoreMarks" . }}
-    {{- trim . | nindent 4 }}
-    {{- end }}
-    {{- if eq (toString (dig "repair" "sickMembers" "" .Values.spec)) "false" }}
-    {{- /* An older definition drops the field. The operator then sees the annotation, and replaces no sick member. */}}
-    quoin.dev/keeps-sick-members: "true"
-    {{- end }}
     {{- with .Values.spec.pair }}
     {{- $side := printf "%s/%s" $.Release.Namespace $name }}
     {{- if not (has $side .sides) }}
       {{- fail (printf "put %s into spec.pair.sides, or change the release's namespace or the value name: the sides are %s" $side (join " and " .sides)) }}
     {{- end }}
-    {{- /* An older definition drops the field. The operator then sees the annotation, and starts no new cluster. */}}
-    quoin.dev/pair: "true"
     {{- end }}
     quoin.dev/chart-replicas: {{ .Values.spec.replicas | quote }}
     {{- with include "etcd-cluster.path" . }}
@@ -49,7 +40,7 @@ metadata:
     app.kubernetes.io/instance: {{ $.Release.Name }}
     helm.sh/chart: {{ include "etcd-cluster.chart" $ }}
   {{- if hasKey $spec "encryption" }}
-  {{- /* An older definition drops the field. The operator then sees the annotation, and takes no backup. */}}
+  {{- /* If the CRD lacks the field, Helm 3 only warns and drops it. The operator then sees the annotation, and takes no backup. */}}
   annotations:
     quoin.dev/encrypted: "true"
   {{- end }}

@@ -103,6 +103,6 @@
       for: 2m
       labels: {severity: critical}
       annotations:
-        summary: The definition {{ $labels.definition }} is older than the operator, so clusters are not managed.
-        description: Apply the crds/ of the operator's version. Do not edit any EtcdCluster before that.
+        summary: The definition {{ $labels.definition }} is missing or older than the operator, so the operator acts on nothing.
+        description: Apply the crds/ of the operator's version. Do not edit Quoin's resources before that.
         runbook: definition-outdated.md

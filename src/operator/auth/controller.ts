@@ -9,7 +9,6 @@ import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
 import { labelBackupOf, labelOf } from "../backup/objects/names.ts";
-import { outdatedMessage } from "../cluster/definition.ts";
 import type { AuthAdmin } from "../etcd/index.ts";
 import type { ControllerOptions } from "../reconcile.ts";
 import {
@@ -41,13 +40,7 @@ import { AuthMemory } from "./memory.ts";
 import { userSecretName } from "./objects.ts";
 import { type AuthObservation, listResources, observeAuth } from "./observe.ts";
 import { planAuth } from "./plan/plan.ts";
-import {
-  type AuthTask,
-  hasWorkLeft,
-  type ObservedAuth,
-  reconciling,
-  stalled,
-} from "./plan/types.ts";
+import { type AuthTask, hasWorkLeft, type ObservedAuth, reconciling } from "./plan/types.ts";
 
 /** A reconcile starts no further step after this time. */
 const stepsBudgetMs = 5_000;
@@ -149,11 +142,7 @@ export class AuthController implements KindController<EtcdCluster> {
     const { observed } = observation;
     const plan = planAuth(observed);
     if (!mayAct(this.#options.leaseRemainingMs())) return { requeueMs: 1_000 };
-    if (!(await this.#writeStatus(cluster, plan.status, signal))) {
-      const summary = stalled("DefinitionOutdated", outdatedMessage("it drops status.auth"));
-      for (const task of plan.tasks) await this.#report(task, summary, observed, signal);
-      return { requeueMs: 120_000 };
-    }
+    await this.#writeStatus(cluster, plan.status, signal);
     const untilMs = this.#options.clock.nowMs() + stepsBudgetMs;
     let failed = false;
     for (const task of plan.tasks) {
@@ -186,24 +175,14 @@ export class AuthController implements KindController<EtcdCluster> {
     return observeAuth(cluster, { ...shared, ...own, reader, stack, signal });
   }
 
-  /**
-   * Returns false, and writes nothing, if the installed CRD is too old to have status.auth. A write
-   * under such a CRD would also delete the other fields that it does not know.
-   */
   async #writeStatus(
     cluster: EtcdCluster,
     auth: AuthStatus | undefined,
     signal: AbortSignal,
-  ): Promise<boolean> {
-    if (auth === undefined || isDeepStrictEqual(auth, cluster.status?.auth)) return true;
-    const { api } = this.#options;
+  ): Promise<void> {
+    if (auth === undefined || isDeepStrictEqual(auth, cluster.status?.auth)) return;
     const next: EtcdCluster = { ...cluster, status: { ...cluster.status, auth } };
-    if (cluster.status?.auth === undefined) {
-      const tried = await api.replaceStatus(this.resource, next, signal, "dryRun");
-      if (tried.status?.auth === undefined) return false;
-    }
-    await api.replaceStatus(this.resource, next, signal);
-    return true;
+    await this.#options.api.replaceStatus(this.resource, next, signal);
   }
 
   /** Takes a task's steps. Returns its failure, so that the other tasks still run. */

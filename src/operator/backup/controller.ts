@@ -177,8 +177,7 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     // not ready there is no archiver, and the remembered answers are enough.
     const live =
       readyOrReconcilingCondition(schedule)?.reason === "ClusterNotReady" ? wait.api : api;
-    // An error here only leads to a reconcile, which reports it if it is real. It may not be: a
-    // cached cluster can lack fields that a newer CRD has brought back.
+    // An error here only leads to a reconcile, which reports it if it is real.
     const observed = await this.#observe(schedule, cache, signal, live).catch(() => undefined);
     const plan = observed && planSchedule(observed);
     if (plan?.requeueMs === undefined || plan.step || plan.archiveNotices) return undefined;

@@ -2,7 +2,6 @@
 import { Gauge, type Registry } from "prom-client";
 import {
   conditionFor,
-  definitionName,
   type EtcdCluster,
   type EtcdClusterStatus,
   isClosed,
@@ -25,7 +24,6 @@ export class ClusterMetrics {
   readonly #standbyLag: Gauge<Cluster>;
   readonly #standbyReplayed: Gauge<Cluster>;
   readonly #standbyProven: Gauge<Cluster>;
-  readonly #outdated: Gauge<Cluster | "definition">;
   readonly #condition: Gauge;
   readonly #problem: Gauge;
   /**
@@ -62,12 +60,6 @@ export class ClusterMetrics {
       "standby_proven_timestamp_seconds",
       "The time of the newest backup whose revision and HashKV a standby has matched.",
     );
-    this.#outdated = new Gauge({
-      name: "quoin_cluster_definition_outdated",
-      help: "1 while the cluster is not managed because this definition is older than the operator.",
-      labelNames: [...labelNames, "definition"],
-      registers,
-    });
     this.#problem = new Gauge({
       name: "quoin_cluster_problem",
       help: "1 for each entry of status.problems, with the condition that its reason belongs to.",
@@ -139,11 +131,6 @@ export class ClusterMetrics {
     this.#shown.set(`${namespace}/${name}`, shown);
   }
 
-  showDefinition({ metadata }: EtcdCluster, { isOutdated }: { isOutdated: boolean }): void {
-    const { namespace = "", name } = metadata;
-    this.#outdated.set({ namespace, name, definition: definitionName }, Number(isOutdated));
-  }
-
   /** Removes all metrics of a cluster. */
   forget(namespace: string, name: string): void {
     for (const gauge of [
@@ -161,7 +148,6 @@ export class ClusterMetrics {
     ]) {
       gauge.remove({ namespace, name });
     }
-    this.#outdated.remove({ namespace, name, definition: definitionName });
     this.#removeShown(namespace, name);
   }
 

@@ -14,6 +14,7 @@ export {
   isNotFound,
   KubeError,
   orUndefined,
+  unknownFields,
 } from "./kube-error.ts";
 export { claimName, NamespaceClaims } from "./namespace-claims.ts";
 export { isOverridden, isSameContent } from "./overridden.ts";

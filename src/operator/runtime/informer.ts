@@ -41,6 +41,10 @@ export class Informer<T extends KubeObject> {
   #forbidden = false;
   #failures = 0;
   #hasFailed = false;
+  /** True from `relist` until its list has come. */
+  #isStale = false;
+  /** Ends the present list, watch or pause. */
+  #round = new AbortController();
   /** When the API server last answered, by the monotonic clock. */
   #answeredMs: number;
 
@@ -56,7 +60,7 @@ export class Informer<T extends KubeObject> {
 
   /** True if the first list has arrived and no request has failed since the last response. */
   get isWatching(): boolean {
-    return this.#synced && !this.#hasFailed;
+    return this.#synced && !this.#hasFailed && !this.#isStale;
   }
 
   /** True from a 403, for example in a deleted namespace, until the next success. */
@@ -77,18 +81,30 @@ export class Informer<T extends KubeObject> {
     return this.#store.values();
   }
 
+  /**
+   * Reads every object again. A new CRD can show more of an object's fields, with no watch event
+   * and no new resourceVersion.
+   */
+  relist(): void {
+    this.#isStale = true;
+    this.#round.abort();
+  }
+
   /** Runs until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
+      this.#round = new AbortController();
+      const round = AbortSignal.any([signal, this.#round.signal]);
+      if (this.#isStale) this.#version = undefined;
       try {
-        this.#version ??= await this.#list(signal);
-        await this.#watch(this.#version, signal);
+        this.#version ??= await this.#list(round);
+        await this.#watch(this.#version, round);
         this.#failures = 0;
       } catch (error) {
-        if (signal.aborted) return;
+        if (round.aborted) continue;
         this.#forbidden ||= error instanceof KubeError && error.status === 403;
         if (isExpired(error) || this.#failures >= 3) this.#version = undefined;
-        await this.#backOff(error, signal);
+        await this.#backOff(error, round);
       }
     }
   }
@@ -97,6 +113,7 @@ export class Informer<T extends KubeObject> {
   async #list(signal: AbortSignal): Promise<string> {
     const { api, resource, namespace, labelSelector } = this.#options;
     const list = await api.list<T>(resource, { namespace, labelSelector, signal });
+    signal.throwIfAborted();
     this.#markAnswered();
     const gone = new Set(this.#store.keys());
     for (const item of list.items) {
@@ -105,6 +122,7 @@ export class Informer<T extends KubeObject> {
     }
     for (const key of gone) this.#remove(key);
     this.#synced = true;
+    this.#isStale = false;
     return list.resourceVersion;
   }
 
@@ -174,9 +192,9 @@ export class Informer<T extends KubeObject> {
     const object = { ...whole, metadata };
     const key = keyOf(object);
     const before = this.#store.get(key);
-    if (before?.metadata.resourceVersion === object.metadata.resourceVersion) return;
-    this.#store.set(key, object);
-    this.#options.onChange(object, before);
+    const isChanged = before?.metadata.resourceVersion !== object.metadata.resourceVersion;
+    if (isChanged || this.#isStale) this.#store.set(key, object);
+    if (isChanged) this.#options.onChange(object, before);
   }
 
   #remove(key: string, last?: T): void {

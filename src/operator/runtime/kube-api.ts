@@ -48,11 +48,11 @@ export interface WatchEvent<T> {
 /** A dry run is validated and admitted like a write, and stores nothing. A strict write refuses unknown fields. */
 type WriteMode = "dryRun" | "strict" | "strictDryRun";
 
-const writeQuery = (mode: WriteMode | undefined): string =>
+const writeQuery = ({ strict }: Resource, mode: WriteMode | undefined): string =>
   [
     `fieldManager=${fieldManager}`,
     ...(mode === "dryRun" || mode === "strictDryRun" ? ["dryRun=All"] : []),
-    ...(mode === "strict" || mode === "strictDryRun" ? ["fieldValidation=Strict"] : []),
+    ...(strict || mode === "strict" || mode === "strictDryRun" ? ["fieldValidation=Strict"] : []),
   ].join("&");
 
 const triesMax = 5;
@@ -135,7 +135,7 @@ export class KubeApi {
     signal?: AbortSignal,
     mode?: WriteMode,
   ): Promise<T> {
-    const path = `${resourcePath(resource, object.metadata.namespace)}?${writeQuery(mode)}`;
+    const path = `${resourcePath(resource, object.metadata.namespace)}?${writeQuery(resource, mode)}`;
     return this.#json({ method: "POST", path, body: object, signal });
   }
 
@@ -147,13 +147,13 @@ export class KubeApi {
     mode?: WriteMode,
   ): Promise<T> {
     const { namespace, name } = object.metadata;
-    const path = `${objectPath(resource, namespace, name)}/status?${writeQuery(mode)}`;
+    const path = `${objectPath(resource, namespace, name)}/status?${writeQuery(resource, mode)}`;
     return this.#json({ method: "PUT", path, body: object, signal });
   }
 
   replace<T extends KubeObject>(resource: Resource, object: T, signal?: AbortSignal): Promise<T> {
     const { namespace, name } = object.metadata;
-    const path = `${objectPath(resource, namespace, name)}?fieldManager=${fieldManager}`;
+    const path = `${objectPath(resource, namespace, name)}?${writeQuery(resource, undefined)}`;
     return this.#json({ method: "PUT", path, body: object, signal });
   }
 
@@ -165,7 +165,7 @@ export class KubeApi {
     mode?: WriteMode,
   ): Promise<T> {
     const { namespace, name } = object.metadata;
-    const query = `${writeQuery(mode)}&force=${options.force}`;
+    const query = `${writeQuery(resource, mode)}&force=${options.force}`;
     return this.#json({
       method: "PATCH",
       path: `${objectPath(resource, namespace, name)}?${query}`,
@@ -184,7 +184,7 @@ export class KubeApi {
     signal?: AbortSignal,
     mode?: WriteMode,
   ): Promise<T> {
-    const path = `${objectPath(resource, namespace, name)}?${writeQuery(mode)}`;
+    const path = `${objectPath(resource, namespace, name)}?${writeQuery(resource, mode)}`;
     const contentType = "application/merge-patch+json";
     return this.#json({ method: "PATCH", path, body, contentType, signal });
   }
@@ -198,7 +198,7 @@ export class KubeApi {
     mode?: WriteMode,
   ): Promise<T> {
     const body = Object.entries(fields).map(([path, value]) => ({ op: "add", path, value }));
-    const path = `${objectPath(resource, namespace, name)}?${writeQuery(mode)}`;
+    const path = `${objectPath(resource, namespace, name)}?${writeQuery(resource, mode)}`;
     const contentType = "application/json-patch+json";
     return this.#json({ method: "PATCH", path, body, contentType, signal });
   }

@@ -39,3 +39,9 @@ export const isExpired = (error: unknown): boolean =>
 /** The namespace is being deleted, so it accepts no new object. */
 export const isNamespaceEnding = (error: unknown): boolean =>
   error instanceof KubeError && error.status === 403 && /being terminated/.test(error.message);
+
+/** The paths of the fields for which a strict write was refused. Empty for any other error. */
+export const unknownFields = (error: unknown): string[] =>
+  error instanceof KubeError && error.message.includes("strict decoding error")
+    ? Array.from(error.message.matchAll(/unknown field "([^"]+)"/g), ([, path = ""]) => path)
+    : [];

@@ -8,10 +8,12 @@ export interface Resource {
   /** For example "status". Appended to an object's path. */
   readonly subresource?: string;
   /**
-   * An older installation may lack its CRD or the permissions. A failing watch then does not make
+   * An older installation may lack the permissions. A failing watch then does not make
    * the operator unhealthy.
    */
   readonly optional?: boolean;
+  /** Every write is strict, so the API server refuses an unknown field instead of dropping it. */
+  readonly strict?: boolean;
 }
 
 export const resource = (apiVersion: string, kind: string, plural: string): Resource => ({

@@ -2,13 +2,18 @@
 
 import { builtIn, type Resource, resource } from "../runtime/resource.ts";
 
+const own = (kind: string, plural: string): Resource => ({
+  ...resource("quoin.dev/v1alpha1", kind, plural),
+  strict: true,
+});
+
 export const resources = {
-  etcdClusters: resource("quoin.dev/v1alpha1", "EtcdCluster", "etcdclusters"),
-  etcdBackups: resource("quoin.dev/v1alpha1", "EtcdBackup", "etcdbackups"),
-  etcdBackupSchedules: resource("quoin.dev/v1alpha1", "EtcdBackupSchedule", "etcdbackupschedules"),
-  etcdRestores: resource("quoin.dev/v1alpha1", "EtcdRestore", "etcdrestores"),
-  etcdUsers: { ...resource("quoin.dev/v1alpha1", "EtcdUser", "etcdusers"), optional: true },
-  etcdRoles: { ...resource("quoin.dev/v1alpha1", "EtcdRole", "etcdroles"), optional: true },
+  etcdClusters: own("EtcdCluster", "etcdclusters"),
+  etcdBackups: own("EtcdBackup", "etcdbackups"),
+  etcdBackupSchedules: own("EtcdBackupSchedule", "etcdbackupschedules"),
+  etcdRestores: own("EtcdRestore", "etcdrestores"),
+  etcdUsers: { ...own("EtcdUser", "etcdusers"), optional: true },
+  etcdRoles: { ...own("EtcdRole", "etcdroles"), optional: true },
   certificates: resource("cert-manager.io/v1", "Certificate", "certificates"),
   ...builtIn,
 } as const;

@@ -2,7 +2,7 @@
  * Creates the objects for the import of a running etcd. All get a dry run first, so that a refusal
  * leaves nothing half done.
  */
-import { KubeError, orUndefined } from "../../operator/runtime/index.ts";
+import { KubeError, orUndefined, unknownFields } from "../../operator/runtime/index.ts";
 import { resources, type Secret } from "../../operator/types/index.ts";
 import { kubectlFor } from "../commands/printed.ts";
 import { Refusal } from "../context.ts";
@@ -56,9 +56,9 @@ async function write(
 }
 
 function explain(error: unknown): never {
-  if (!(error instanceof KubeError)) throw error;
-  const isOld = error.status === 404 || error.message.includes("unknown field");
+  if (!(error instanceof KubeError) || unknownFields(error).length > 0) throw error;
+  const isMissing = error.status === 404;
   throw new Refusal(
-    `nothing was created${isOld ? "; install or upgrade the operator and its definitions" : ""}: ${error.message}`,
+    `nothing was created${isMissing ? "; install the operator and its definitions" : ""}: ${error.message}`,
   );
 }

@@ -1,135 +1,277 @@
-// Tests the operator under an older definition.
+// Tests the operator and the plugin under the CRDs of earlier releases.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { operatorToken } from "../../../rigs/kube/api-server.ts";
+import { parse } from "yaml";
+import { root } from "../../../rigs/checkout.ts";
+import { operatorToken, scopedToken } from "../../../rigs/kube/api-server.ts";
 import {
   api,
-  applyAll,
-  condition,
+  applyObject,
+  documents,
   edit,
   getCluster,
+  hastyClock,
   make,
+  noElection,
   owned,
   passOver,
   podUids,
+  server,
   settled,
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
 import { freePorts } from "../../../rigs/network/free-ports.ts";
+import { firstRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
-import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
-import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { Issuer } from "../../operator/tls/issuers.ts";
+import { createClock } from "../../../src/io/index.ts";
+import { encrypts } from "../../../src/operator/backup/objects/jobs.ts";
+import {
+  definitionName,
+  findOutdated,
+  ownResources,
+} from "../../../src/operator/definitions/check.ts";
+import { authAdmin } from "../../../src/operator/etcd/index.ts";
+import { orUndefined, type Resource } from "../../../src/operator/runtime/index.ts";
+import { resource } from "../../../src/operator/runtime/resource.ts";
+import {
+  apiVersion,
+  type CronJob,
+  type KubeObject,
+  managedCondition,
+  resourceOf,
+  resources,
+} from "../../../src/operator/types/index.ts";
+import "../rig/backup-jobs.ts";
+import { ended, getBackup, isGone, scheduleWith } from "../rig/backups.ts";
 import { check } from "../rig/check.ts";
+import { makeBackup, makeRestore, makeSchedule } from "../rig/objects.ts";
+import { quoin } from "../rig/plugin.ts";
+import { grantScope } from "../rig/scope.ts";
 import "../rig/server.ts";
 
-const secretRef = { name: "own-members" };
-const clientSecretRef = { name: "own-admin" };
-const off = { mode: "Disabled" };
+/** The last release whose CRDs lack status.grants and spec.sourceCluster. */
+const releaseBeforeGrants = "4fc6df1b";
+const definitions = resource(
+  "apiextensions.k8s.io/v1",
+  "CustomResourceDefinition",
+  "customresourcedefinitions",
+);
+const encryption = { recipients: ["age1a"] };
 
-/** spec.tls by the name of the cluster. */
-const tlsSpecs: Record<string, object | undefined> = {
-  untouched: { certificateDuration: "100h" },
-  usual: undefined,
-  bare: { client: off },
-  plain: { client: off, peer: off },
-  hosts: { client: { extraHosts: ["etcd.example.com"] } },
-  given: {
-    client: { mode: "Secret", secretRef, clientSecretRef },
-    peer: { mode: "Secret", secretRef },
-  },
-};
-const names = Object.keys(tlsSpecs);
+const fileOf = ({ group, plural }: Resource): string => `crds/${group}_${plural}.yaml`;
+const git = (...args: string[]): string =>
+  execFileSync("git", args, { cwd: root, encoding: "utf8" });
 
-async function install(definition: "old" | "new"): Promise<void> {
-  const isOld = definition === "old";
-  await applyAll(isOld ? "test/kube/testdata/old-version/crd.yaml" : "manifests/install.yaml");
-  await until(`the ${definition} definition to be served`, async () => {
-    return ((await getCluster("untouched")).status?.tls === undefined) === isOld;
+async function outdatedKinds(): Promise<string[]> {
+  const outdated = await findOutdated(server.api(operatorToken), ["default"]);
+  return outdated.map((it) => `${it.resource.kind} ${it.kind}`);
+}
+
+const served = (wanted: readonly string[]): Promise<unknown> =>
+  until("the CRDs to be served", async () => {
+    assert.deepEqual(await outdatedKinds(), wanted);
+    return true;
+  });
+
+/** Deletes the CRDs that the commit lacks. */
+async function installRelease(commit: string): Promise<void> {
+  const files = git("ls-tree", "--name-only", commit, "crds/").split("\n");
+  for (const own of ownResources) {
+    if (files.includes(fileOf(own)))
+      await applyObject(parse(git("show", `${commit}:${fileOf(own)}`)));
+    else await api.delete(definitions, undefined, definitionName(own));
+  }
+}
+
+async function installCurrent(): Promise<void> {
+  for (const own of ownResources) await applyObject(documents(fileOf(own))[0]!);
+  await served([]);
+}
+
+async function installFirst(): Promise<void> {
+  await installRelease(firstRelease);
+  const older = ["EtcdCluster", "EtcdBackup", "EtcdBackupSchedule", "EtcdRestore"];
+  await served([...older.map((it) => `${it} Older`), "EtcdUser Missing", "EtcdRole Missing"]);
+}
+
+async function installBeforeGrants(): Promise<void> {
+  await installRelease(releaseBeforeGrants);
+  await until("the CRDs to be served", async () => {
+    const kinds = await outdatedKinds();
+    return kinds.includes("EtcdCluster Older") && kinds.includes("EtcdRestore Older");
   });
 }
 
-async function createAll(): Promise<EtcdCluster[]> {
-  await using _operator = startOperator(["--leader-elect=false"]);
-  const issuer = new Issuer(Date.now());
-  for (const { name } of [secretRef, clientSecretRef]) {
-    const secret = issuer.issue(name, ["*.given-peer.default.svc"], Date.now());
-    await api.create(resources.secrets, { ...secret, metadata: { name, namespace: "default" } });
-  }
-  const made: EtcdCluster[] = [];
-  for (const name of names) {
-    await api.create(resources.etcdClusters, make(name, { tls: tlsSpecs[name] }));
-    made.push(await settled(name, 1));
-  }
-  return made;
-}
-
-/** Event, metric and `helm test` name the definition. */
-async function assertReported(metricsPort: number): Promise<void> {
-  await until("an event for every cluster", async () => {
-    const { items } = await api.list(resources.events, { namespace: "default" });
-    const told = items.filter((e) =>
-      /DefinitionOutdated.*etcdclusters.quoin.dev/.test(JSON.stringify(e)),
-    );
-    return [...names, "fresh"].every((n) => told.some((e) => e.metadata.name.startsWith(`${n}.`)));
+const create = (object: KubeObject): Promise<KubeObject> =>
+  api.create(resourceOf(object.kind), object);
+const read = ({ kind, metadata }: KubeObject): Promise<KubeObject> =>
+  api.get(resourceOf(kind), metadata.namespace, metadata.name);
+const waits = (object: KubeObject): Promise<KubeObject> =>
+  until(`${object.kind} ${object.metadata.name} to wait`, async () => {
+    const live = await read(object);
+    return managedCondition(live)?.reason === "DefinitionOutdated" && live;
   });
-  const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
-  assert.match(metrics, /_outdated\{.*name="usual",definition="etcdclusters.quoin.dev"\} 1$/m);
-  const view = { cluster: await getCluster("usual"), schedules: [], backups: [], restores: [] };
-  assert.match(describeCluster(view, Date.now()), /WARNING.*definition-outdated.md/);
-  const { text } = await check(operatorToken, true);
-  assert.match(text, /^FAILED .*etcdclusters.quoin.dev.*\n.*status.tls.*\n.* apply /m);
-}
+const goesOn = (object: KubeObject): Promise<KubeObject> =>
+  until(`${object.kind} ${object.metadata.name} to go on`, async () => {
+    const live = await read(object);
+    return managedCondition(live) === undefined && live;
+  });
+const hasEvent = (name: string): Promise<unknown> =>
+  until(`an Event about ${name}`, async () => {
+    const fieldSelector = `reason=DefinitionOutdated,regarding.name=${name}`;
+    return (await api.list(resources.events, { namespace: "default", fieldSelector })).items[0];
+  });
+const getCronJob = (name: string): Promise<CronJob> =>
+  api.get(resources.cronJobs, "default", `${name}-backup`);
 
-test("under an older definition nothing is written, and the new one heals without a restart", {
+const ofCluster = (kind: string, name: string, cluster: string): KubeObject => ({
+  apiVersion,
+  kind,
+  metadata: { name, namespace: "default" },
+  spec: { clusterRef: { name: cluster } },
+});
+
+test("an operator that is upgraded before its CRDs acts on nothing, says so, and then goes on", {
   skip,
-}, async () => {
-  const before = await createAll();
-  const untouchable = () =>
-    Promise.all([
-      ...names.filter((name) => name !== "bare").map(podUids),
-      api.get(resources.secrets, "default", "hosts-server"),
-    ]);
-  const podsAndSecret = await untouchable();
-  await install("old");
-  // A write makes the loss final.
-  for (const name of names.slice(1)) {
-    await api.patch(resources.etcdClusters, "default", name, {
-      metadata: { labels: { a: "b" } },
-    });
+}, async (t) => {
+  t.after(installCurrent);
+  const clusterRef = { name: "before" };
+  const done = makeBackup("done", { clusterRef, deletionPolicy: "Delete" });
+  {
+    await using _operator = startOperator([noElection]);
+    await create(make("before", {}));
+    await settled("before", 1);
+    await create(done);
+    await ended("done");
+    await until("the record", async () => (await read(done)).metadata.annotations);
   }
-  const [set] = await owned(resources.statefulSets, "bare");
-  await api.delete(resources.statefulSets, "default", set?.metadata.name ?? "");
-  await api.create(resources.etcdClusters, make("fresh", {}));
-  const stored = () => Promise.all([...names, "fresh"].map(getCluster));
-  const hidden = await stored();
+  const pods = await podUids("before");
+  const outcome = (await read(done)).status;
+  // The cluster is now as the earlier operator would have left it.
+  const { status: { grants: _, ...status } = {}, ...cluster } = await getCluster("before");
+  await api.replaceStatus(resources.etcdClusters, { ...cluster, status });
+  await installBeforeGrants();
+  const fresh = [
+    make("fresh", {}),
+    makeBackup("sealed-later", { clusterRef, encryption }),
+    makeSchedule("later", { clusterRef, encryption, immediate: true }),
+    makeRestore("later", { clusterRef: { name: "absent" } }),
+    ofCluster("EtcdUser", "later", "absent"),
+    ofCluster("EtcdRole", "later", "absent"),
+  ];
+  for (const object of fresh) await create(object);
 
   const [port = 0] = await freePorts(1);
-  await using operator = startOperator([
-    "--leader-elect=false",
-    `--metrics-bind-address=127.0.0.1:${port}`,
-  ]);
-  await assertReported(port);
-  assert.match(operator.log.join(""), /definition is outdated.*etcdclusters.quoin.dev/);
-  assert.deepEqual(await stored(), hidden);
-  assert.deepEqual(await owned(resources.volumes, "fresh"), []);
+  const flags = [noElection, `--metrics-bind-address=127.0.0.1:${port}`];
+  await using operator = startOperator(flags, createClock(), operatorToken, authAdmin);
+  const metrics = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  for (const object of [...fresh, cluster, done]) await waits(object);
+  assert.partialDeepStrictEqual((await getCluster("before")).status, status);
+  assert.partialDeepStrictEqual((await read(done)).status, outcome);
+  await hasEvent("fresh");
+  assert.equal(operator.log.filter((it) => it.includes("the definition is outdated")).length, 1);
+  assert.match(await metrics(), /_outdated\{definition="etcdrestores.quoin.dev"\} 1$/m);
+  assert.match(await metrics(), /_outdated\{.*name="fresh",definition="etcdclusters.\S+\} 1$/m);
+  assert.match((await check(operatorToken, true)).text, /^FAILED .*etcdclusters.quoin.dev lacks/m);
+  assert.match((await quoin("status before")).text, /Managed +False DefinitionOutdated/);
 
-  await install("new");
-  assert.equal((await settled("fresh", 1)).status?.tls?.client, "Operator");
-  for (const name of ["hosts", "given"]) {
-    const asking = await passOver(name);
-    assert.equal(condition(asking, "Degraded"), "True InvalidSpec");
-    assert.equal(condition(asking, "Available"), "True QuorumHealthy");
-    await edit(name, { tls: tlsSpecs[name] });
+  const restore = "restore before --in-place --storage=s3://backups/shop/other/a.db --name=other";
+  const refused = await quoin(`${restore} --source-cluster=shop/other`);
+  assert.equal(refused.code, 1);
+  assert.match(refused.text, /upgrade the operator and its CRDs .* lack spec.sourceCluster/);
+  const accepted = await quoin("backup before --schedule=later --name=asked --wait", /own CRDs/);
+  assert.match(accepted.text, /asked created.*acts on nothing/s);
+
+  assert.deepEqual(await owned(resources.volumes, "fresh"), []);
+  assert.ok(await isGone(resources.jobs, "sealed-later"));
+  assert.ok(await isGone(resources.cronJobs, "later-backup"));
+  assert.ok(!operator.log.some((it) => it.includes('"acting"')));
+  const job = await orUndefined(api.get(resources.jobs, "default", "done"));
+
+  await installCurrent();
+  for (const object of [...fresh, cluster]) await goesOn(object);
+  assert.deepEqual((await goesOn(done)).status, outcome);
+  await settled("fresh", 1);
+  for (const name of ["sealed-later", "later-immediate", "asked"])
+    assert.deepEqual((await ended(name)).status?.artifact?.recipients, ["age1a"], name);
+  assert.deepEqual(await orUndefined(api.get(resources.jobs, "default", "done")), job);
+  assert.deepEqual(await podUids("before"), pods);
+  assert.doesNotMatch(await metrics(), /_outdated\{.*\} 1$/m);
+  await api.delete(resources.etcdRestores, "default", "later");
+});
+
+test("a CRD that is downgraded between two checks costs no encryption and no latch", {
+  skip,
+}, async (t) => {
+  t.after(installCurrent);
+  const schedule = makeSchedule("hidden", { clusterRef: { name: "latched" }, encryption });
+  const stored = async () => ({
+    spec: (await read(schedule)).spec,
+    cronJob: await getCronJob("hidden"),
+    pods: await podUids("latched"),
+  });
+  {
+    await using _operator = startOperator([noElection]);
+    await create(make("latched", {}));
+    await settled("latched", 1);
+    await create(schedule);
+    await scheduleWith("hidden", "Ready True Scheduled");
   }
-  for (const { metadata, status } of before) {
-    await passOver(metadata.name);
-    const healed = await settled(metadata.name, 1);
-    assert.deepEqual(healed.status?.tls, status?.tls, metadata.name);
-    assert.equal(healed.status?.defaultQuotaBytes, 214_748_365);
+  const before = await stored();
+  const { grants, podDefaults, defaultQuotaBytes } = (await getCluster("latched")).status ?? {};
+  assert.ok(encrypts(before.cronJob.spec?.jobTemplate.spec) && grants && podDefaults);
+  {
+    // This clock's time stands still, so the next check is never due.
+    await using operator = startOperator([noElection], hastyClock());
+    await passOver("latched");
+    await installFirst();
+    // The operator has to build the CronJob again, from a schedule that now shows no encryption.
+    await api.delete(resources.cronJobs, "default", "hidden-backup");
+    await hasEvent("hidden");
+    await hasEvent("latched");
+    assert.ok(operator.log.some((it) => it.includes("the definition is outdated")));
+    assert.ok(await isGone(resources.cronJobs, "hidden-backup"));
   }
-  assert.deepEqual((await getCluster("untouched")).spec.tls, tlsSpecs["untouched"]);
-  assert.deepEqual(await untouchable(), podsAndSecret);
+  // This operator fills its caches while the fields are hidden.
+  await using _operator = startOperator([noElection], hastyClock());
+  await waits(await create(make("unseen", {})));
+  assert.equal(managedCondition(await read(schedule)), undefined);
+
+  await installCurrent();
+  await settled("unseen", 1);
+  const after = await until("the CronJob", stored);
+  assert.deepEqual(after.cronJob.spec, before.cronJob.spec);
+  assert.deepEqual([after.spec, after.pods], [before.spec, before.pods]);
+  const latches = { grants, podDefaults, defaultQuotaBytes };
+  assert.partialDeepStrictEqual((await passOver("latched")).status, latches);
+});
+
+test("a deletion that needs the operator waits for the CRDs", { skip }, async (t) => {
+  t.after(installCurrent);
+  await installBeforeGrants();
+  await using _operator = startOperator([noElection], hastyClock());
+  await api.delete(resources.etcdBackups, "default", "done");
+  assert.ok((await waits(await getBackup("done"))).metadata.deletionTimestamp);
+  await installCurrent();
+  await until("the backup to go", () => isGone(resources.etcdBackups, "done"));
+});
+
+test("the check needs one namespace with a Role, and newer CRDs pass it", { skip }, async (t) => {
+  t.after(installCurrent);
+  await grantScope(["confined"]);
+  const confined = server.api(scopedToken);
+  await assert.rejects(findOutdated(confined, ["outside"]), { status: 403 });
+  const newer = JSON.stringify(documents(fileOf(resources.etcdClusters))[0]).replace(
+    '"paused":{',
+    '"future":{"type":"string"},$&',
+  );
+  await applyObject(JSON.parse(newer));
+  await until("the newer CRD", () => edit("before", { future: "x" }));
+  assert.deepEqual(await findOutdated(confined, ["outside", "confined"]), []);
+  await edit("before", { future: null });
+  await installBeforeGrants();
+  assert.notDeepEqual(await findOutdated(confined, ["outside", "confined"]), []);
 });

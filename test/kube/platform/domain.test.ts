@@ -42,12 +42,11 @@ async function create(name: string, domain: string): Promise<string[]> {
   return await certificatesOf(name);
 }
 
-test("a new cluster's certificates have the DNS domain, and keep it if status loses it", {
+test("a new cluster's certificates have the DNS domain, and keep it under another operator", {
   skip,
 }, async () => {
   const issued = await create("named", "Corp.Test.");
   assert.deepEqual(fullNames(issued), namesIn("named", "corp.test"));
-  await dropStatus("named", "clusterDomain");
   await using _operator = operatorIn("other.test");
   assert.deepEqual(await certificatesOf("named"), issued);
   await api.delete(resources.etcdClusters, "default", "named");

@@ -17,7 +17,7 @@ import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import { resources } from "../../../src/operator/types/index.ts";
 import { checkSharedArchive } from "../../../src/plugin/switchover/archives.ts";
-import { sendChecked } from "../../../src/plugin/switchover/changes.ts";
+import { send } from "../../../src/plugin/switchover/changes.ts";
 import { certificateProblems, userProblems } from "../../../src/plugin/switchover/clients.ts";
 import { byPair } from "../../../src/plugin/switchover/pair.ts";
 import { readSecret, readSide, type SwitchSide } from "../../../src/plugin/switchover/sides.ts";
@@ -76,7 +76,7 @@ async function appliesAfterDrill(): Promise<void> {
     const sides = { from: await sideIn(from), to: await sideIn(to) };
     const changes = [...(await byPair.ARM(sides)), ...(await byPair.HAND_OVER(sides))];
     assert.equal(changes.length, 2);
-    for (const change of changes) await sendChecked(change);
+    for (const change of changes) await send(change);
   }
   await applyToBoth(manifest);
   await applyToBoth(manifest.replace("primary: shop", "primary: dr"));
@@ -89,7 +89,7 @@ async function takesManifestAfterPatch(): Promise<void> {
   const patch = (spec: object) => api.patch(resources.etcdClusters, "shop", "orders", { spec });
   await patch({ pair: null });
   const sides = { from: await sideIn("shop"), to: await sideIn("dr") };
-  for (const change of await byPair.HAND_OVER(sides)) await sendChecked(change);
+  for (const change of await byPair.HAND_OVER(sides)) await send(change);
   await applyToBoth(manifest);
   const { pair } = (await sideIn("shop")).cluster.spec;
   assert.deepEqual(pair, { sides: ["shop/orders", "dr/orders"], primary: "shop/orders" });

@@ -9,7 +9,6 @@ import {
   api,
   applyObject,
   condition,
-  dropStatus,
   make,
   skip as noServer,
   server,
@@ -149,7 +148,6 @@ test("on OpenShift no pod names ids, also of a cluster that was refused before",
 
 test("on OpenShift existing clusters and those in default keep their ids", { skip }, async () => {
   const before = (await podsIn("plain")).find((pod) => pod.status?.phase === "Running");
-  await dropStatus("a", "podIds", "project");
   await using _operator = operator();
   await Promise.all([grow("plain"), grow("project"), create("default")]);
   assert.equal((await running("default")).status?.podIds, undefined);

@@ -149,7 +149,6 @@ test("an EtcdRestore finds the backups of a schedule that was created again", {
     status?.safetyBackup ?? "",
   );
   assert.deepEqual([safety.spec.destination, safety.spec.encryption], [{ s3 }, encryption]);
-  assert.equal(safety.metadata.annotations?.["quoin.dev/encrypted"], "true");
   await noLookUps("lost");
 
   const restored = await settled("lost", 1);

@@ -5,7 +5,6 @@ import { test } from "node:test";
 import {
   annotationClusterRecord,
   clusterRecordOf,
-  lostDefaults,
   readClusterRecord,
 } from "../../../src/operator/cluster/objects/index.ts";
 import type { EtcdClusterSpec, Volume } from "../../../src/operator/types/index.ts";
@@ -46,10 +45,9 @@ test("restores in place add other lineages, the newest first and at most 16", ()
   assert.deepEqual(restore(world, "r3", "w", many), ["w", ...many.slice(0, 15)]);
 });
 
-test("the volumes keep the ancestors, and a status without them blocks nothing", () => {
+test("the volumes keep the ancestors", () => {
   const status = { lineage: "own", ancestors: ["x", "y"] };
   const annotations = { [annotationClusterRecord]: JSON.stringify(clusterRecordOf(status)) };
   const record = readClusterRecord({ metadata: { name: "v", annotations } } as unknown as Volume);
   assert.deepEqual(record, status);
-  assert.deepEqual(lostDefaults(record, {}), {});
 });

@@ -19,7 +19,6 @@ import { planArchiver } from "../../../src/operator/backup/plan/archiver.ts";
 import { podSelector } from "../../../src/operator/cluster/objects/index.ts";
 import type { KubeApi, Resource } from "../../../src/operator/runtime/index.ts";
 import {
-  droppedFrom,
   type EtcdBackupScheduleSpec,
   type EtcdBackupScheduleStatus,
   type EtcdBackupStatus,
@@ -225,7 +224,6 @@ test("suspend stops the archiver even without a cluster, and removing the field 
   assert.partialDeepStrictEqual(step, { kind: "delete", target: "Deployment" });
   assert.deepEqual([told(status), status.archive], ["False Suspended", undefined]);
   assert.equal(told(planSchedule({ ...removed, archiver: {} }).status), "undefined undefined");
-  assert.deepEqual(droppedFrom({ spec: { continuous: {} } }, {}), ["spec.continuous"]);
 });
 
 test("without its cluster, a stopped archiver stays stopped, and a failing one names the cause", () => {
@@ -242,7 +240,8 @@ test("no archiver stores plain text while encryption is asked for", () => {
   assert.deepEqual(planSchedule(withSpec(observed(), { continuous: {}, encryption })).step, stop);
   const lost = (archiver: ObservedArchiver) => {
     const o = withSpec(observed({ encryption }, archiver), { continuous: {} });
-    return planSchedule(o);
+    const metadata = { ...o.schedule.metadata, annotations: { "quoin.dev/encrypted": "true" } };
+    return planSchedule({ ...o, schedule: { ...o.schedule, metadata } });
   };
   assert.equal(lost({}).step, undefined);
   assert.deepEqual(lost({ deployment: buildArchiver(order()) }).step, stop);

@@ -14,7 +14,7 @@ import {
 } from "../../../src/operator/cluster/observe/index.ts";
 import { nextRequest, requestOf } from "../../../src/operator/cluster/observe/recovery/requests.ts";
 import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
-import { act, failIfPointIsDropped } from "../../../src/operator/restore/act.ts";
+import { act } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
 import { observeRestore } from "../../../src/operator/restore/observe.ts";
 import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
@@ -26,6 +26,7 @@ import {
   type KubeObject,
 } from "../../../src/operator/types/index.ts";
 import { backup, cluster, failure, nowMs, schedule, success } from "../backup/records.ts";
+import type { RestorePlan } from "../../../src/operator/restore/plan/types.ts";
 import { planRestore } from "../status/checked-plans.ts";
 
 const storage = { s3: { bucket: "b", prefix: "p" } };
@@ -185,49 +186,6 @@ test("an encrypted file without a private key fails with the Job's list of recip
   );
 });
 
-test("a definition that would drop the safety backup's keys fails the restore", async () => {
-  const outcome = async (make: EtcdBackup) => {
-    const { options, written } = server([]);
-    await act(request(), { status: {}, make }, options.logger, options, signal);
-    return written;
-  };
-  const encrypted = buildSafetyBackup(request(), { destination: storage, ...keysOf("k") });
-  assert.equal(encrypted.metadata.annotations?.["quoin.dev/encrypted"], "true");
-  const [failed, ...more] = (await outcome(encrypted)) as EtcdRestore[];
-  assert.deepEqual([failed?.status?.phase, more], ["Failed", []]);
-  assert.match(failed?.status?.message ?? "", /has no spec.encryption/);
-  const plain = buildSafetyBackup(request(), { destination: storage });
-  assert.deepEqual(await outcome(plain), [plain]);
-});
-
-test("the safety backup is not stored in plain text because an object has lost its keys", async () => {
-  const marked = <T extends KubeObject>(it: T): T => ({
-    ...it,
-    metadata: { ...it.metadata, annotations: { "quoin.dev/encrypted": "true" } },
-  });
-  const source = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
-  const status = { phase: "PreFlight", source, targetUID: "c-uid" } as const;
-  const available = { type: "Available", status: "True", reason: "QuorumHealthy" } as const;
-  const conditions = [
-    { ...available, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
-  ];
-  const outcome = async (restore: EtcdRestore, ...objects: KubeObject[]) => {
-    const plan = planRestore(
-      await observe({ ...restore, status }, cluster({ conditions }), ...objects),
-    );
-    return `${plan.make?.kind} ${plan.status.phase} ${plan.status.message}`;
-  };
-  const lost = marked(schedule());
-  assert.match(
-    await outcome(request(), lost),
-    /^undefined Failed .*EtcdBackupSchedule nightly has lost/,
-  );
-  assert.match(await outcome(marked(request())), /^undefined Failed .*EtcdRestore r1 has lost/);
-  assert.match(await outcome(request(keysOf("k")), lost), /^EtcdBackup SafetyBackup/);
-  const unrelated = marked(schedule({ clusterRef: { name: "unrelated" } }));
-  assert.match(await outcome(request(), unrelated), /^EtcdBackup SafetyBackup/);
-});
-
 test("a request that was left in Git does not overtake a new cluster's search for its newest backup", async () => {
   const restore = { source: { location: storage }, ifNoBackup: "StartEmpty" } as const;
   const old = request({ source: { location: { ...storage, key: "old.db" } } });
@@ -254,6 +212,46 @@ function targetIn(command: string): unknown {
   return "target" in options ? options.target : undefined;
 }
 
+test("the safety backup is not stored in plain text because a schedule has lost its keys", async () => {
+  const marked = <T extends KubeObject>(it: T): T => ({
+    ...it,
+    metadata: { ...it.metadata, annotations: { "quoin.dev/encrypted": "true" } },
+  });
+  const source = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
+  const status = { phase: "PreFlight", source, targetUID: "c-uid" } as const;
+  const available = { type: "Available", status: "True", reason: "QuorumHealthy" } as const;
+  const conditions = [
+    { ...available, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
+  ];
+  const outcome = async (restore: EtcdRestore, ...objects: KubeObject[]) => {
+    const plan = planRestore(
+      await observe({ ...restore, status }, cluster({ conditions }), ...objects),
+    );
+    return `${plan.make?.kind} ${plan.status.phase} ${plan.status.message}`;
+  };
+  const lost = marked(schedule());
+  assert.match(
+    await outcome(request(), lost),
+    /^undefined Failed .*EtcdBackupSchedule nightly has lost/,
+  );
+  assert.match(await outcome(request(keysOf("k")), lost), /^EtcdBackup SafetyBackup/);
+  const unrelated = marked(schedule({ clusterRef: { name: "unrelated" } }));
+  assert.match(await outcome(request(), unrelated), /^EtcdBackup SafetyBackup/);
+});
+
+test("a misspelt field of clusterSpec fails the restore, and an unknown field of a backup does not", async () => {
+  const { options, written } = server([]);
+  const refusal = new KubeError(400, "BadRequest", 'strict decoding error: unknown field "spec.x"');
+  const api = { ...options.api, create: () => Promise.reject(refusal) };
+  const refusing = { ...options, api } as unknown as ControllerOptions;
+  const create = (make: KubeObject) =>
+    act(request(), { status: {}, make } as RestorePlan, options.logger, refusing, signal);
+  await assert.rejects(create(buildSafetyBackup(request(), { destination: storage })), refusal);
+  await create(target);
+  assert.partialDeepStrictEqual(written, [{ status: { phase: "Failed" } }]);
+  assert.match((written[0] as EtcdRestore).status?.message ?? "", /unknown field "spec.x"/);
+});
+
 test("the newest archived state is latched as a point, which the cluster's Job gets in both modes", async () => {
   const archiving = schedule({ continuous: {} }, { lastVerifiedBackup: "one" });
   const { command, later } = await begin(ofSchedule(), target, archiving, backup());
@@ -272,7 +270,6 @@ test("the newest archived state is latched as a point, which the cluster's Job g
     history: "h1",
     targetIndex: 90,
   });
-  assert.equal(made.metadata.annotations?.["quoin.dev/targeted"], "true");
   const restore = nextRequest(target, [ready])?.restore;
   assert.ok(restore);
   const order = {
@@ -409,22 +406,6 @@ test("on an idle cluster, a time that only the archiver accounts for becomes the
   }
 });
 
-test("a request that has lost its target restores nothing", async () => {
-  const applied = JSON.stringify({ spec: { source: { targetTime: after(-60) } } });
-  for (const annotations of [
-    { "quoin.dev/targeted": "true" },
-    { "kubectl.kubernetes.io/last-applied-configuration": applied },
-  ]) {
-    const outcome = async (it: EtcdRestore) =>
-      planRestore(await observe({ ...it, metadata: { ...it.metadata, annotations } }, target));
-    const { status, make } = await outcome(request());
-    assert.deepEqual([status.phase, make], ["Failed", undefined]);
-    assert.match(status.message ?? "", /lost .*source's target/);
-    const kept = await outcome(request({ source: { location: storage, targetRevision: 5 } }));
-    assert.equal(kept.make?.kind, "Job");
-  }
-});
-
 test("a used name with another target on the same base is rejected", async () => {
   const location = { ...storage, key: "a.db" };
   const source = { location, history: "h1", targetRevision: 5 };
@@ -440,30 +421,6 @@ test("a used name with another target on the same base is rejected", async () =>
       phase,
     );
   }
-});
-
-test("a definition that would drop the point fails the restore, which would end at the base", async () => {
-  const base = { location: { ...storage, key: "a.db" }, uri: "s3://b/p/a.db" };
-  const status = { phase: "PreFlight", source: { ...base, point } } as const;
-  const { options, written } = server([]);
-  const phaseIf = async (source: object) => {
-    const api = { replaceStatus: async () => ({ status: { source } }) };
-    const c = { ...options, api } as unknown as ControllerOptions;
-    return (await failIfPointIsDropped(request(), { status }, c, signal)).status.phase;
-  };
-  assert.deepEqual([await phaseIf(base), await phaseIf(status.source)], ["Failed", "PreFlight"]);
-
-  const make = buildCluster({ ...request(), status });
-  const pruned = buildCluster({ ...request(), status: { source: base } }).spec;
-  const api = { ...options.api, create: async () => ({ ...make, spec: pruned }) };
-  await act(
-    request(),
-    { status, make },
-    options.logger,
-    { ...options, api } as unknown as ControllerOptions,
-    signal,
-  );
-  assert.match((written[0] as EtcdRestore).status?.message ?? "", /EtcdCluster definition.* old/);
 });
 
 test("a backup that does not fit fails its request before anything is created", async () => {

@@ -1,8 +1,7 @@
-// What the tests with an API server do not reach: node addresses, a lost quorum, an old definition.
+// What the tests with an API server do not reach: node addresses and a lost quorum.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { neededLatches } from "../../../src/operator/cluster/definition.ts";
 import type { Observed } from "../../../src/operator/cluster/observe/index.ts";
 import { plan } from "../../../src/operator/cluster/plan/index.ts";
 import type { EtcdClusterSpec } from "../../../src/operator/types/index.ts";
@@ -50,13 +49,6 @@ test("plan() gives each voter one Service through scaling, and moves none withou
   world.pods.clear();
   run(world);
   assert.deepEqual(membersOf(world), before);
-});
-
-test("the definition is checked before a Service loses its settings", () => {
-  const seen = running({ clientService: { type: "LoadBalancer" } }).observe();
-  const { clientService: _, ...spec } = seen.cluster.spec;
-  const hidden = { ...seen, cluster: { ...seen.cluster, spec } };
-  assert.ok("externalAddresses" in neededLatches(hidden, context, plan(hidden, context)));
 });
 
 test("plan() deletes the member Services that a hibernated cluster no longer asks for", () => {

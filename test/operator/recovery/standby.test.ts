@@ -280,12 +280,6 @@ test("no member starts because standby is lost, or because promote comes back fr
   const again = new StandbyWorld(promoted("Force"));
   assert.match(again.says("Degraded"), /^True InvalidSpec: .*remove .*promote/s);
   assert.equal(again.volumes.size, 0);
-
-  const dropped = new World("a", { ...world.cluster.spec, bootstrap: { restore: plain } });
-  const annotations = { "quoin.dev/standby": "true" };
-  dropped.cluster = { ...dropped.cluster, metadata: { ...dropped.cluster.metadata, annotations } };
-  run(dropped);
-  assert.equal(conditionOf(dropped.cluster, "Degraded")?.reason, "DefinitionOutdated");
 });
 
 test("a standby that fails, falls silent or has no pod is not Ready, and keeps its last position", () => {

@@ -119,20 +119,6 @@ test("only new clusters replace a sick member by default, and the spec decides o
   );
 });
 
-test("an opt-out that an older definition has dropped still holds", () => {
-  const applied = JSON.stringify({ spec: { repair: { sickMembers: false } } });
-  for (const annotations of [
-    { "kubectl.kubernetes.io/last-applied-configuration": applied },
-    { "quoin.dev/keeps-sick-members": "true" },
-  ]) {
-    const world = formed();
-    world.cluster = { ...world.cluster, metadata: { ...world.cluster.metadata, annotations } };
-    sicken(world, "DiskHung");
-    assert.deepEqual(after(world, grace), []);
-    assert.match(told(world, "Degraded"), /not replaced.*definitions .*Quoin 0.6/s);
-  }
-});
-
 test("no member is replaced as sick while another is sick or down, or in a cluster of two", () => {
   for (const [cause, other] of [
     ["DiskHung", "sick DiskHung"],

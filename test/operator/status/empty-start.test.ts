@@ -160,7 +160,7 @@ test("only the printed annotation accepts the start", () => {
   }
 });
 
-test("an older definition runs no Job, and an older cluster gets a Warning", () => {
+test("an older cluster runs no Job, and gets a Warning", () => {
   const { world } = corrected();
   dropRecord(world);
   assert.equal(reconcile(world).plan.step, undefined);

@@ -87,7 +87,7 @@ const problems: [check: string, advice: RegExp, spoil: (sites: Sites) => void][]
   ],
   ["versions", /image of dr\/orders from 0.4.2/, ({ dr }) => dr.put(oldPod)],
   ["versions", /operator of shop/, ({ shop }) => shop.edit("Deployment", "operator", oldLabel)],
-  ["versions", /definitions .* of shop/, ({ shop }) => Object.assign(shop, { isOld: true })],
+  ["versions", /unknown field "spec.handover"/, ({ shop }) => Object.assign(shop, { isOld: true })],
 ];
 
 test("a failed check changes nothing, says what to do, and shows no secret", async () => {

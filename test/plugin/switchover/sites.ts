@@ -40,7 +40,7 @@ function merge(target: unknown, patch: unknown): unknown {
 export class TestSite {
   readonly namespace: string;
   readonly #objects = new Map<string, KubeObject>();
-  /** Its definitions drop the fields of a switchover. */
+  /** Its definitions lack the fields of a switchover. */
   isOld = false;
 
   constructor(namespace: string, uid: string) {
@@ -267,7 +267,12 @@ export class Sites {
     const siteOf = (namespace: string | undefined): TestSite =>
       context === "west" || namespace === "dr" ? this.dr : this.shop;
     const patch = async (site: TestSite, body: { spec: object }, mode?: string) => {
-      if (site.isOld) return site.cluster;
+      if (site.isOld)
+        throw new KubeError(
+          400,
+          "BadRequest",
+          'strict decoding error: unknown field "spec.handover"',
+        );
       if (mode === "dryRun") return merge(site.cluster, body);
       this.writes.push([site.cluster.metadata.uid, body.spec]);
       site.edit("EtcdCluster", "orders", body);

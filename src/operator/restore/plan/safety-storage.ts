@@ -7,9 +7,7 @@ import {
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdRestore,
-  evidenceOfField,
   isOwnName,
-  type KubeObject,
   lacksEncryption,
   sideOf,
 } from "../../types/index.ts";
@@ -17,8 +15,8 @@ import { encryptionOf, isSafetyBackup, type SafetySettings } from "../objects.ts
 import type { ObservedRestore } from "../observe.ts";
 
 export interface SafetyStorage extends SafetySettings {
-  /** If there are no keys: an object whose spec.encryption an older CRD has dropped. */
-  readonly lostKeys?: KubeObject | undefined;
+  /** If there are no keys: a schedule that has lost its spec.encryption. */
+  readonly lostKeys?: EtcdBackupSchedule | undefined;
 }
 
 /**
@@ -41,9 +39,7 @@ export function safetyStorage(
     const staysPlain = writer !== undefined && !lacksEncryption(writer);
     const fallback = encryptionOf(restore) ?? (writer ?? schedules[0])?.spec.encryption;
     const encryption = writer?.spec.encryption ?? (staysPlain ? undefined : fallback);
-    const lostKeys =
-      schedules.find(lacksEncryption) ??
-      [restore, sourceObject].find((it) => it && evidenceOfField(it, "spec.encryption"));
+    const lostKeys = schedules.find(lacksEncryption);
     return { destination, job, encryption, lostKeys: encryption ? undefined : lostKeys };
   };
   if (safetyBackup?.destination !== undefined) return at(safetyBackup.destination);

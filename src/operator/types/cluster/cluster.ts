@@ -6,7 +6,6 @@ import type { EtcdClusterStatus, MemberStatus } from "../generated/status.ts";
 export const apiGroup = "quoin.dev";
 export const apiVersion = "quoin.dev/v1alpha1";
 export const kind = "EtcdCluster";
-export const definitionName = "etcdclusters.quoin.dev";
 
 export type LogFigures = Pick<
   MemberStatus,

@@ -36,6 +36,15 @@ export type Condition<Owner extends ReasonOwner = "cluster"> = {
 
 export type ConditionType = Condition["type"];
 
+/** Any resource has it, as False, only while the operator waits for its CRDs. */
+export type ManagedCondition = StoredCondition<"Managed", "DefinitionOutdated">;
+
+/** The object's condition Managed, whatever its kind. */
+export const managedCondition = ({ status }: KubeObject): ManagedCondition | undefined =>
+  (status as WithConditions["status"])?.conditions?.find(
+    (it): it is ManagedCondition => it.type === "Managed",
+  );
+
 type WithConditions = KubeObject<unknown, { readonly conditions?: readonly StoredCondition[] }>;
 
 type ConditionsOf<T extends WithConditions> = NonNullable<

@@ -233,11 +233,7 @@ export type PodIds = "Assigned";
 export interface LatchedTls {
   readonly client: TlsMode;
   readonly peer: TlsMode;
-  /**
-   * True while the operator waits for you to restore spec.tls, after an older definition dropped
-   * it. The existing certificates show that spec.tls had extra hosts or a duration. The operator
-   * changes nothing meanwhile, or it would issue certificates without those.
-   */
+  /** Has no effect. An earlier operator may have set it. */
   readonly awaitsSpec?: boolean;
   /**
    * The name that a certificate must be valid for on the peer port. The operator sets it only once
@@ -914,8 +910,7 @@ export interface EtcdClusterStatus {
   readonly podDefaults?: number;
   /**
    * Version 1 spreads the members over zones, and turns repair.sickMembers on. Absent in clusters
-   * of older operators. It is not part of `podDefaults`, so that a CRD that drops
-   * spec.repair.sickMembers drops this default too.
+   * of older operators.
    */
   readonly resilienceDefaults?: number;
   /**

@@ -45,9 +45,6 @@ export function emptyStartOf({ status, intent, life }: Facts): EmptyStart | unde
  * For example, a cluster is created again with a mistyped prefix in its source, finds nothing
  * there, and starts empty. Its schedule has the right prefix, so that folder is searched, and the
  * earlier data is reported.
- *
- * There are none until the stored status has `emptyStart`. An older CRD drops that field, and with
- * it every result. The operator would then run the same search Job forever.
  */
 export function foldersToSearch(facts: Facts): SearchedFolder[] {
   const { emptyStart, lineage } = facts.status;

@@ -48,7 +48,6 @@ export function quotaStatus(facts: Facts, indexesAndSizesDue: boolean): QuotaSta
   const used = usedBytes(facts);
   const limitBytes = quotaBytes(facts.cluster);
   const isNear = (bytes: number): boolean => bytes >= quotaWarningShare * limitBytes;
-  // An older CRD drops the field, so its absence alone must not cause a write.
   const isSame =
     (old?.limitBytes ?? limitBytes) === limitBytes && isNear(old?.usedBytes ?? 0) === isNear(used);
   const hasJumped = Math.abs(used - (old?.usedBytes ?? used)) >= jumpShare * limitBytes;

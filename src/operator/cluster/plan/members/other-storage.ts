@@ -79,8 +79,7 @@ const nothingTolerated = "";
 /**
  * For status.toleratedStorage: the size and class that the spec had when differing volumes were
  * first tolerated. If no volume differs, the field is first written only when `indexesAndSizesDue`
- * allows a write anyway. An older CRD drops it, and its absence must not cause a write in every
- * reconcile.
+ * allows a write anyway.
  */
 export function toleratedStorage(facts: Facts, indexesAndSizesDue: boolean): string | undefined {
   const { status } = facts;

@@ -20,7 +20,7 @@ export const tlsStatus = (facts: Facts): Pick<EtcdClusterStatus, "tlsPorts" | "p
 
 /**
  * Records the issuer or the Secrets in use, because the spec no longer names them when a switch
- * begins. Every reconcile writes this again, so an older CRD that drops it stops nothing.
+ * begins.
  */
 function recordedPorts({ cluster, status }: Facts): Pick<EtcdClusterStatus, "tlsPorts"> {
   const entries = (["client", "peer"] as const).flatMap((portName) => {
