@@ -112,6 +112,7 @@ const packages: Record<string, string[]> = {
   "age-encryption": ["backup"],
   "@azure/identity": ["backup"],
   "@azure/storage-blob": ["backup"],
+  "@exodus/bytes/encoding-lite.js": ["lib", "ctl"],
   "@google-cloud/storage": ["backup"],
   "@kubernetes/client-node": ["operator", "plugin"],
   "@kubernetes/client-node/dist/exec_credential_policy.js": ["operator"],
@@ -362,7 +363,9 @@ test("core and lib are pure: no Node, clock, randomness, promises or console", (
   for (const { file, code, imports } of sources) {
     if (!file.startsWith("src/core/") && !file.startsWith("src/lib/")) continue;
     for (const { target } of imports) {
-      if (!target.startsWith("src/")) faults.push(`${file}: imports ${target}`);
+      // This package only turns bytes into text.
+      const isPure = target.startsWith("src/") || target.startsWith("@exodus/bytes/");
+      if (!isPure) faults.push(`${file}: imports ${target}`);
     }
     // Converting a given time reads no clock. But Date may assume the local zone, so one file does it.
     const conversions = /\bDate\.parse\b|\bnew Date\(\w/g;

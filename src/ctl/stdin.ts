@@ -1,5 +1,6 @@
 // Reads lines, values and passwords from stdin.
 
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { badArgs, CommandError, exitCode, type Output } from "../cli/index.ts";
 import { textOfBytes } from "../lib/bytes/byte-text.ts";
 
@@ -67,17 +68,12 @@ let decodeText: Decode | undefined;
 
 /** Chooses the decoder by the byte-order mark, and drops the mark. Windows tools write UTF-16. */
 function decoderFor(first: Buffer): Decode {
-  const mark = first.toString("latin1", 0, 3);
-  const name = mark.startsWith("\xff\xfe")
-    ? "utf-16le"
-    : mark.startsWith("\xfe\xff")
-      ? "utf-16be"
-      : undefined;
-  if (name !== undefined) {
+  const name = getBOMEncoding(first);
+  if (name === "utf-16le" || name === "utf-16be") {
     const decoder = new TextDecoder(name);
     return (chunk) => Buffer.from(decoder.decode(chunk, { stream: true }));
   }
-  let skip = mark === "\xef\xbb\xbf" ? 3 : 0;
+  let skip = name === "utf-8" ? 3 : 0;
   return (chunk) => {
     const text = chunk.subarray(skip);
     skip = 0;

@@ -16,7 +16,7 @@ import {
   UsageError,
 } from "../cli/index.ts";
 import { messageOf } from "../lib/caught.ts";
-import { readAnyText } from "../lib/text/text.ts";
+import { readKeyText } from "../lib/text/text.ts";
 import { get, hostOf } from "./etcd/page.ts";
 
 const program: Program = {
@@ -70,7 +70,7 @@ async function run({ args, flags, out }: Invocation): Promise<number> {
 /** Undefined if a member of this cluster answers. */
 async function dial(url: string, clusterId: string, tlsDir: string): Promise<string | undefined> {
   const signal = AbortSignal.timeout(dialMs);
-  const read = (name: string): string => readAnyText(readFileSync(`${tlsDir}/${name}`));
+  const read = (name: string): string => readKeyText(readFileSync(`${tlsDir}/${name}`));
   try {
     const tls = tlsDir
       ? { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key"), serverName: hostOf(url) }

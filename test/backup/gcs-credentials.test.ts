@@ -16,10 +16,16 @@ test("Google's key is read as PowerShell saves it, and a bad one is named by its
   const key = { type: "service_account", client_email: "a@example.test", private_key: "fake" };
   const text = `\ufeff${JSON.stringify(key)}\r\n`;
   const file = join(folder.path, "key.json");
-  writeFileSync(file, text, "utf16le");
-  for (const env of [{ GOOGLE_CREDENTIALS: text }, { GOOGLE_APPLICATION_CREDENTIALS: file }]) {
+  const assertRead = (env: Variables): void => {
     const client = clientOf(env);
     assert.equal(client instanceof JWT && client.email, key.client_email);
+  };
+  assertRead({ GOOGLE_CREDENTIALS: text });
+  for (const saved of [text, text.slice(1)]) {
+    for (const bytes of [Buffer.from(saved, "utf16le"), Buffer.from(saved, "utf16le").swap16()]) {
+      writeFileSync(file, bytes);
+      assertRead({ GOOGLE_APPLICATION_CREDENTIALS: file });
+    }
   }
   assert.throws(() => clientOf({ GOOGLE_CREDENTIALS: "{" }), /in GOOGLE_CREDENTIALS must be/);
 });

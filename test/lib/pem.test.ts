@@ -15,6 +15,17 @@ test("a Secret's PEM may be UTF-16, and nothing else in it is changed", () => {
 
 const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 
+test("a certificate in UTF-16 is read in both byte orders, with or without a mark", () => {
+  for (const mark of ["", "\ufeff"]) {
+    const text = `${mark}${certificate}# grün\n`.replaceAll("\n", "\r\n");
+    for (const bytes of [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+      assert.deepEqual(certificatesIn(bytes), [certificate]);
+      const inSecret = secretText({ "ca.crt": bytes.toString("base64") }, "ca.crt");
+      assert.ok(inSecret.startsWith(certificate), inSecret);
+    }
+  }
+});
+
 test("a certificate that Windows PowerShell has appended to a bundle in UTF-8 is found", () => {
   const appended = Buffer.from(certificate.replaceAll("\n", "\r\n"), "utf16le");
   const bundle = Buffer.concat([Buffer.from(certificate), appended]);

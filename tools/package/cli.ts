@@ -12,8 +12,8 @@ function runNode(...args: string[]): void {
 }
 
 /**
- * Writes the client as one module, index.js, and its declarations below types/. The parser for
- * certificates is compiled in, so that the client has no dependency. Its licences go below licenses/.
+ * Writes the client as one module, index.js, and its declarations below types/. The packages that it
+ * imports are compiled in, so that the client has no dependency. Their licences go below licenses/.
  */
 async function buildClient(folder: string): Promise<void> {
   const { metafile } = await build({

@@ -1,6 +1,6 @@
 // Recognises the files and the public keys of age.
 
-import { readAnyText } from "../text/text.ts";
+import { readKeyText } from "../text/text.ts";
 
 const magic = Buffer.from("age-encryption.org/v1\n");
 /** age allows this much white space before the armor. */
@@ -8,7 +8,7 @@ const startBytes = 1024 + 64;
 
 /** Whether these first bytes of a file are those that `age --armor` writes, in any encoding of text. */
 export const isArmored = (start: Uint8Array): boolean =>
-  readAnyText(start.subarray(0, startBytes)).trimStart().startsWith("-----BEGIN AGE ");
+  readKeyText(start.subarray(0, startBytes)).trimStart().startsWith("-----BEGIN AGE ");
 
 /** Whether these first bytes of a file are those of age's format, with or without armor. */
 export const isAgeFile = (start: Uint8Array): boolean =>

@@ -1,5 +1,5 @@
 /** The one reader of PEM files (RFC 7468). It takes what Go or OpenSSL takes. */
-import { encodingOf, readAnyText, readKeyText } from "../text/text.ts";
+import { readKeyText } from "../text/text.ts";
 
 /** Bytes may be in every encoding that readKeyText knows. */
 export type PemFile = Uint8Array | string;
@@ -60,8 +60,8 @@ export const normalizePem = (file: PemFile): string =>
     .join("");
 
 /**
- * Decodes a field of a Kubernetes Secret. PEM may be in UTF-16. All else stays as it is, because a
- * password must match its owner's, and a copy its original.
+ * Decodes a field of a Kubernetes Secret. PEM may be in UTF-16, which has zero bytes. All else stays
+ * as it is, because a password must match its owner's, and a copy its original.
  */
 export function secretText(
   data: Readonly<Record<string, string>> | undefined,
@@ -69,7 +69,7 @@ export function secretText(
 ): string {
   const bytes = Buffer.from(data?.[field] ?? "", "base64");
   const isPem = ["ca.crt", "tls.crt", "tls.key"].includes(field);
-  return isPem && encodingOf(bytes) !== "utf-8" ? readAnyText(bytes) : bytes.toString();
+  return isPem && bytes.includes(0) ? readKeyText(bytes) : bytes.toString();
 }
 
 /** The certificates, in the file's order and in the strict form. */

@@ -116,12 +116,12 @@ test("a file is read in the encodings and line ends that editors leave", () => {
     "UTF-8 with a mark": Buffer.from(withMark),
     "UTF-16, little end first": Buffer.from(withMark.replaceAll("\n", "\r\n"), "utf16le"),
     "UTF-16, big end first": Buffer.from(withMark, "utf16le").swap16(),
-    "UTF-16 without a mark": Buffer.from(sample, "utf16le"),
     "CR alone": Buffer.from(sample.replaceAll("\n", "\r")),
   };
   for (const [form, bytes] of Object.entries(forms))
     assert.deepEqual(read(bytes), read(sample), form);
   assert.match(refusal(Buffer.from("name: a\0\n")), /^f: line 1 .*control character/);
+  assert.match(refusal(Buffer.from(sample, "utf16le")), /^f: line 1 .*save the file as UTF-8/);
   const latin1 = Buffer.from("name: a\n# gr\u00fcn\n", "latin1");
   assert.match(refusal(latin1), /^f: line 2 .*not UTF-8/);
 });

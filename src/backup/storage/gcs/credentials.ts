@@ -16,7 +16,7 @@ import {
 } from "google-auth-library";
 import { dialLookup } from "../../../dns/index.ts";
 import { jsonFields } from "../../../lib/text/json-fields.ts";
-import { readAnyText } from "../../../lib/text/text.ts";
+import { readKeyText } from "../../../lib/text/text.ts";
 import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
@@ -96,7 +96,7 @@ function credentialsText(env: Variables): [text: string, place: string] {
     );
   }
   try {
-    return [readAnyText(readFileSync(file)), "the file of GOOGLE_APPLICATION_CREDENTIALS"];
+    return [readKeyText(readFileSync(file)), "the file of GOOGLE_APPLICATION_CREDENTIALS"];
   } catch (error) {
     throw invalidFlags(
       `GOOGLE_APPLICATION_CREDENTIALS names no readable file (${codeOf(error)}); a key's text goes into GOOGLE_CREDENTIALS`,
