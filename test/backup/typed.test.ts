@@ -133,9 +133,9 @@ test("unusual names keep their meaning, and so does a garbled one that may hold 
     assert.equal(warned("save", path), "");
   using folder = mkdtempDisposableSync(`${tmpdir()}/quoin-typed-`);
   mkdirSync(`${folder.path}/$A`);
-  assert.match(warned("save", `${folder.path}/$A/new`), /variable/);
+  assert.equal(warned("save", `${folder.path}/$A/new`), "");
   refused("save", `${folder.path}/$A/$B`, /variable/);
-  assert.match(warned(lines.restore, "--lineage=l\r"), /--lineage has a carriage return/);
+  assert.equal(warned(lines.restore, "--lineage=l\r"), "");
   assert.deepEqual(parsed("list S3://b/Prod"), parsed("list s3://b/Prod"));
   assert.deepEqual(parsed("list FILE:///A"), parsed("list /A"));
 });
@@ -155,16 +155,16 @@ test("the operator's flags take whatever a resource can hold", () => {
     assert.partialDeepStrictEqual(parsed(line), wanted);
 });
 
-test("months and the numbers of other locales are named", () => {
+test("months and the numbers of other locales are refused", () => {
   for (const age of ["6M", "6mo", "6 months", "1y"])
-    refused("save /a", `--max-age=${age}`, /minutes.*180d/);
+    refused("save /a", `--max-age=${age}`, /--max-age.*such as.*30d/);
   assert.match(warned("save /a --max-age=6m"), /minutes.*186d.*6m0s/);
   for (const age of ["6m0s", "90m", "1.5d", "0.125d"])
     assert.equal(warned(`save /a --max-age=${age}`), "");
   refused("save /a", "--max-age=1.095d", /thousands/);
-  refused("save /a", "--max-age=1,5d", /comma/);
-  refused("save /a", "--keep-last=７", /digits/);
-  refused("save /a", "--keep-last=7\r", /carriage return/);
+  refused("save /a", "--max-age=1,5d", /--max-age.*"1,5d"/);
+  refused("save /a", "--keep-last=７", /--keep-last.*whole number/);
+  refused("save /a", "--keep-last=7\r", /--keep-last.*"7\\r"/);
 });
 
 test("a garbled key is refused by its cause, and is not shown", async () => {
@@ -188,10 +188,10 @@ test("a garbled key is refused by its cause, and is not shown", async () => {
     private_key: "-----BEGIN KEY-----\\nx",
   };
   assert.throws(() => google(JSON.stringify(key)), /line breaks/);
-  assert.throws(() => google("'{}'"), /quotes/);
+  assert.throws(() => google("'{}'"), /must be the JSON/);
 
   await assert.rejects(
     readKeys({ recipients: ['"age1x"'], recipientFiles: [], identityFiles: [] }),
-    /quotes/,
+    /"age1x" is not a public key/,
   );
 });

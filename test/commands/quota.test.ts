@@ -69,11 +69,11 @@ test("a size may have small letters, and one with two readings is refused by its
   for (const [text, cause] of Object.entries({
     "1.500MB": /thousands/,
     "100.000": /thousands/,
-    "1,5GiB": /comma/,
+    "1,5GiB": /such as 500kB.*"1,5GiB"/,
     "100m": /thousandths/,
     "100Mb": /bits/,
-    "1G\r": /carriage return/,
-    $SIZE: /variable/,
+    "1G\r": /such as 500kB.*"1G\\r"/,
+    $SIZE: /such as 500kB.*"\$SIZE"/,
   }))
     assert.match(await said(`set /a/ --bytes=${text}`), cause);
 });

@@ -5,7 +5,9 @@ const header = "-----BEGINAGEENCRYPTEDFILE-----";
 
 /** Armor is ASCII. So this also removes a byte-order mark, and the zero bytes of UTF-16. */
 const visibleIn = (chunk: Uint8Array): string =>
-  Buffer.from(chunk).toString("latin1").replace(/[^!-~]+/g, "");
+  Buffer.from(chunk)
+    .toString("latin1")
+    .replace(/[^!-~]+/g, "");
 
 /**
  * Yields the bytes between the first line and the last, and reads the chunks to their end. It checks

@@ -8,7 +8,6 @@ import { Encrypter, identityToRecipient } from "age-encryption";
 import { messageOf } from "../../lib/caught.ts";
 import { isAgeFile, isArmored, isMixed, mixedText } from "../../lib/secrets/age-file.ts";
 import { readKeyText } from "../../lib/text/text.ts";
-import { slipIn } from "../../lib/text/typing-slips.ts";
 import { BackupError } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 
@@ -113,17 +112,12 @@ async function keysIn(flag: string, files: readonly string[]): Promise<GivenKey[
   return all;
 }
 
-function causeIn(key: string): string {
-  const slip = slipIn(key);
-  return slip === undefined ? "" : `. The key ${slip}`;
-}
-
 async function publicKeyOf([key, where]: GivenKey): Promise<string> {
   try {
     return await identityToRecipient(key);
   } catch {
     throw invalid(
-      `${where} is not a private key of age; use the line AGE-SECRET-KEY-... that age-keygen writes${causeIn(key)}`,
+      `${where} is not a private key of age; use the line AGE-SECRET-KEY-... that age-keygen writes`,
     );
   }
 }
@@ -135,7 +129,7 @@ function checked([key, where]: GivenKey): string {
   } catch {
     const fault = unsupported([key, where]) ?? `${where} is not a public key of age`;
     throw invalid(
-      `${fault}; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients${causeIn(key)}`,
+      `${fault}; use the text age1... that \`age-keygen -y\` prints, in a resource as one of encryption.recipients`,
     );
   }
 }

@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/text/quoted.ts";
-import { BackupError } from "../errors.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
 import { type DestinationOptions, destinationFrom } from "../storage/destination.ts";
@@ -15,13 +14,7 @@ import { claimOptions, handOverOptions, pairQuestionOf, reopenOptions } from "./
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
 import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
-import {
-  checkEmpty,
-  describeTypingSlips,
-  doubtfulAges,
-  refuseGarbled,
-  storingCommands,
-} from "./typed.ts";
+import { checkEmpty, doubtfulAges, refuseGarbled, storingCommands } from "./typed.ts";
 import { FlagValues, invalid } from "./values.ts";
 
 /** `warnings` are about values that may not be what the user meant. Throws BackupError InvalidConfig, which names the flag. */
@@ -32,20 +25,10 @@ export function optionsOf(
   const typed = new FlagValues(given);
   const urls = [typed.texts.get("storage") ?? [], args].flat();
   refuseGarbled(typed, kind);
-  try {
-    const options = readOptions(kind, typed, urls, env);
-    const storage = kind === "pull" ? undefined : storageUrlOf(urls[0], typed.texts, env);
-    const slips = describeTypingSlips(typed.with({ storage, "to-storage": urls[1] }));
-    const ages = storingCommands.includes(kind) ? doubtfulAges(typed, env) : [];
-    const warnings = [...checkEmpty(typed, options), ...ages, ...slips];
-    return { ...options, ...(warnings.length > 0 && { warnings }) };
-  } catch (error) {
-    // Add the garbled values as likely causes. The URL is left out, because its own error names the
-    // cause already.
-    const causes = describeTypingSlips(typed.with({ storage: "" }));
-    if (!(error instanceof BackupError) || causes.length === 0) throw error;
-    throw invalid([error.message.replace(/\.?$/, "."), ...causes].join(" "));
-  }
+  const options = readOptions(kind, typed, urls, env);
+  const ages = storingCommands.includes(kind) ? doubtfulAges(typed, env) : [];
+  const warnings = [...checkEmpty(typed, options), ...ages];
+  return { ...options, ...(warnings.length > 0 && { warnings }) };
 }
 
 function readOptions(

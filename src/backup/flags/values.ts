@@ -113,8 +113,9 @@ export class FlagValues {
     if (value === undefined) return undefined;
     const ms = parsePeriod(value);
     // The operator gives no URL, and passes on the fractions that a resource has.
-    const isAmbiguous = !this.lacks("storage") && slipInNumber(value) !== undefined;
-    if (ms !== undefined && ms >= 0 && !isAmbiguous) return ms;
+    const slip = this.lacks("storage") ? undefined : slipInNumber(value);
+    if (slip !== undefined) throw invalid(`--${name} ${quoted(value)} ${slip}`);
+    if (ms !== undefined && ms >= 0) return ms;
     throw invalid(
       `set --${name} to a duration such as 12h, 30d or 2w; it is ${JSON.stringify(value)}`,
     );

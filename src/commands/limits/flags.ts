@@ -2,7 +2,7 @@
 
 import { type Flags, UsageError } from "../../cli/index.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
-import { slipIn, slipInNumber } from "../../lib/text/typing-slips.ts";
+import { slipInNumber } from "../../lib/text/typing-slips.ts";
 
 /** `slipOf` refuses a text that `parse` could misread. */
 export function limitOf(
@@ -17,9 +17,8 @@ export function limitOf(
   const slip = slipOf(text);
   const value = parse(text);
   if (slip === undefined && value >= 1 && Number.isSafeInteger(value)) return value;
-  const cause = slip ?? slipIn(text) ?? slipInNumber(text);
   throw new UsageError(
-    `set --${name} to ${wanted}; it is ${goQuote(text)}${cause ? `, which ${cause}` : ""}`,
+    `set --${name} to ${wanted}; it is ${goQuote(text)}${slip ? `, which ${slip}` : ""}`,
   );
 }
 

@@ -29,13 +29,11 @@ export const slipInUrl = (text: string): string | undefined =>
   slipIn(text) ??
   (/%[\dA-F]{2}/i.test(text) ? "has an escape such as %20, which is not decoded" : undefined);
 
-/** For a count, a size or a duration. */
-export function slipInNumber(text: string): string | undefined {
-  if (/\d[,'’_\s]\d/.test(text)) return "has a decimal comma or grouped digits (write 1.5 or 1500)";
-  if (/(?<![\d.])[1-9]\d{0,2}\.\d{3}(?!\d)/.test(text))
-    return "has a point that may group thousands (leave it out, or give a fraction a fourth decimal)";
-  return /(?![0-9])\p{Nd}/u.test(text) ? "has other digits than 0 to 9" : undefined;
-}
+/** For a size or a duration such as `1.095d`, which is 1095 days in some locales. */
+export const slipInNumber = (text: string): string | undefined =>
+  /(?<![\d.])[1-9]\d{0,2}\.\d{3}(?!\d)/.test(text)
+    ? "has a point that may group thousands (leave it out, or give a fraction a fourth decimal)"
+    : undefined;
 
 /** A larger number before `m` is unlikely to count months. */
 const monthsMax = 24;

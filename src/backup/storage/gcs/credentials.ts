@@ -17,7 +17,6 @@ import {
 import { dialLookup } from "../../../dns/index.ts";
 import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { readKeyText } from "../../../lib/text/text.ts";
-import { slipIn } from "../../../lib/text/typing-slips.ts";
 import { codeOf } from "../../errors.ts";
 import { invalidFlags, type Variables } from "../kind.ts";
 import { byPlace } from "../place.ts";
@@ -56,10 +55,8 @@ export function googleClient(
     return client;
   }
   if (type === "external_account") return federated({ ...json, ...common });
-  // Good JSON has line breaks and backslashes, so only the beginning is judged.
-  const slip = text.trim().startsWith("{") ? undefined : slipIn(text.trim().slice(0, 2));
   throw invalidFlags(
-    `Google's credentials in ${place} must be the JSON of a "service_account" key or of an "external_account"${slip ? `; the text ${slip}` : ""}`,
+    `Google's credentials in ${place} must be the JSON of a "service_account" key or of an "external_account"`,
   );
 }
 
