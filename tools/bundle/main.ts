@@ -50,7 +50,7 @@ const serverAsScript: Plugin = {
 
 async function bundleAll(folder: string, packages: "bundle" | "external"): Promise<void> {
   // An import of an external package moves to the top of its chunk, even from a lazy module.
-  const lazyPackages = packages === "external" ? [lazyModules(/^@peculiar\//)] : [];
+  const lazyPackages = packages === "external" ? [lazyModules(/^@(peculiar|exodus)\//)] : [];
   await build({
     ...common,
     entryPoints: {
@@ -87,7 +87,7 @@ const requireRocksAddon: Plugin = {
 
 /** Modules that a member may never need. The last two are parts of prom-client. */
 const seldomUsed =
-  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@node-rs\/(bcrypt|xxhash)|\.\/lib\/(pushgateway|cluster))$/;
+  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@exodus\/.+|@node-rs\/(bcrypt|xxhash)|\.\/lib\/(pushgateway|cluster))$/;
 
 /** The loader reads a script as latin1. esbuild escapes other characters, but not in regular expressions. */
 function escapeToAscii(path: string): void {
@@ -140,7 +140,7 @@ async function bundleEtcdctl(folder: string): Promise<void> {
   const { metafile } = await build({
     ...common,
     ...entry,
-    plugins: [...plugins, lazyCertificateParser],
+    plugins: [...plugins, lazyCertificateParser, lazyModules(/^@exodus\//)],
     outfile,
     format: "cjs",
     minifySyntax: true,
