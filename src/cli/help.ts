@@ -45,8 +45,7 @@ function commandLists(program: Program, step: Step | undefined): string[] {
   const width = Math.max(...entries.map((e) => e.name.length), 11);
   const groups = new Map<string, string[]>();
   for (const { name, short, group = "Available Commands:" } of entries) {
-    const lines = groups.get(group) ?? [];
-    groups.set(group, [...lines, `  ${name.padEnd(width)} ${short}\n`]);
+    groups.getOrInsert(group, []).push(`  ${name.padEnd(width)} ${short}\n`);
   }
   const titles = step === undefined ? [...new Set(program.commands.map((c) => c.group))] : [];
   const order = titles.map((title) => title ?? "Available Commands:");

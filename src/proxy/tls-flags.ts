@@ -94,9 +94,9 @@ export function memberDialer(flags: Flags, { logger }: ProxyHost): DialMember {
     if (look.kind === "changed") tls = look.value;
     if (look.kind === "changed" || dialers.size > dialersMax) dialers.clear();
     const key = `${protocol} ${endpoint}`;
-    const made = dialers.get(key) ?? dialer(parseEndpoint(endpoint), tls, undefined, protocol);
-    dialers.set(key, made);
-    return made;
+    return dialers.getOrInsertComputed(key, () =>
+      dialer(parseEndpoint(endpoint), tls, undefined, protocol),
+    );
   };
   return (endpoint, protocol) => ({
     ...current(endpoint, protocol),

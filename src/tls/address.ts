@@ -28,11 +28,7 @@ export function systemResolver(): AddressResolver {
       .finally(() => running.delete(name));
   return {
     reverse: (address) => lookUpNames(address, resolver),
-    forward: (name) => {
-      const addresses = running.get(name) ?? lookUp(name);
-      running.set(name, addresses);
-      return addresses;
-    },
+    forward: (name) => running.getOrInsertComputed(name, lookUp),
   };
 }
 

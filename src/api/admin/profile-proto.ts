@@ -74,13 +74,7 @@ class Numbering<T> {
   }
 
   of(t: T): number {
-    const key = this.#key(t);
-    let n = this.#numbers.get(key);
-    if (n === undefined) {
-      n = this.all.push(t) - 1;
-      this.#numbers.set(key, n);
-    }
-    return n;
+    return this.#numbers.getOrInsertComputed(this.#key(t), () => this.all.push(t) - 1);
   }
 }
 

@@ -74,8 +74,7 @@ export class V2Router {
       serve();
       return;
     }
-    const waiting = this.#pipelined.get(request.socket) ?? { count: 0 };
-    this.#pipelined.set(request.socket, waiting);
+    const waiting = this.#pipelined.getOrInsert(request.socket, { count: 0 });
     if (++waiting.count > pipelinedMax) request.socket.destroy();
     response.once("socket", () => {
       waiting.count--;

@@ -71,9 +71,7 @@ export class UsageByPrefix {
 
   #newGroup(wanted: string): PrefixUsage {
     const prefix = this.#heldBytes < heldBytesMax ? wanted : undefined;
-    const group = this.#groups.get(prefix) ?? { prefix, keys: 0, liveBytes: 0, bytes: 0 };
-    this.#groups.set(prefix, group);
     this.#heldBytes += wanted.length + bytesOfEntry;
-    return group;
+    return this.#groups.getOrInsert(prefix, { prefix, keys: 0, liveBytes: 0, bytes: 0 });
   }
 }

@@ -57,9 +57,7 @@ export function parseInitialCluster(text: string): Result<UrlsMap> {
     const eq = part.indexOf("=");
     const name = eq < 0 ? part : part.slice(0, eq);
     const value = eq < 0 ? "" : part.slice(eq + 1);
-    const list = lists.get(name);
-    if (list === undefined) lists.set(name, [value]);
-    else list.push(value);
+    lists.getOrInsert(name, []).push(value);
   }
   const map = new Map<string, readonly MemberUrl[]>();
   for (const [name, list] of lists) {

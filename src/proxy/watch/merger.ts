@@ -72,9 +72,7 @@ export class Merger {
     // Tokens and keys can be long, and V8 hashes a string of over 16,383 characters by its length.
     const hash = createHash("sha256").update(JSON.stringify(identity.metadata));
     const name = hash.update(create).digest("base64");
-    const group = this.groups.get(name) ?? new Group(this, name, identity, create);
-    this.groups.set(name, group);
-    return group;
+    return this.groups.getOrInsertComputed(name, () => new Group(this, name, identity, create));
   }
 }
 

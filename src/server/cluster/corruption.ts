@@ -177,7 +177,7 @@ export class Corruption {
         continue;
       }
       checked++;
-      members.set(found.hash, [...(members.get(found.hash) ?? []), peer.id]);
+      members.getOrInsert(found.hash, []).push(peer.id);
     }
     const fields = { revision: own.revision, compactRevision: own.compactRevision };
     if (members.size > 1) {
