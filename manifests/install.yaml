@@ -4074,7 +4074,7 @@ spec:
                   items: {type: string}
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
-                upgradeImage: {type: string, description: "The image that members are being upgraded to, because a switch of TLS needs it."}
+                upgradeImage: {type: string, description: "Unused. Earlier operators have set it."}
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string

@@ -6,6 +6,7 @@
 
 import { crc32 } from "node:zlib";
 import { createClock, createLogger, createRandom } from "../../src/io/index.ts";
+import { quoinVersion } from "../../src/lib/version.ts";
 import {
   labelComponent,
   labelMember,
@@ -155,7 +156,7 @@ export class FakeEtcd implements EtcdAdmin {
       memberId: me?.id ?? "0",
       ...(leader ? { leader } : {}),
       learner: me?.learner ?? false,
-      version: "0.1.0",
+      version: quoinVersion,
       raftTerm: 2,
       raftIndex: 7,
       revision: 7,

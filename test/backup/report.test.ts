@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { features, neededRelease } from "../../src/backup/features.ts";
 import { BackupError, type JobReport, parseJobReport } from "../../src/backup/index.ts";
 import { encodeReport, failureReport, reportBytesMax } from "../../src/backup/report.ts";
 import { quoinVersion } from "../../src/lib/version.ts";
@@ -18,28 +17,12 @@ test("encodeReport() keeps a report within what Kubernetes keeps, and it can be 
     const text = encodeReport(report(message));
     assert.ok(Buffer.byteLength(text) <= reportBytesMax, `${Buffer.byteLength(text)} bytes`);
     const back = parseJobReport(text);
-    const image = { version: quoinVersion, features: Object.keys(features) };
-    assert.deepEqual({ ...back, message: "" }, { ...report(""), ...image });
+    const blank = { message: "", features: [] };
+    assert.deepEqual({ ...back, ...blank }, { ...report(""), version: quoinVersion, ...blank });
     const start = back?.message.replace(/\.\.\.$/, "") ?? "?";
     assert.ok(message.startsWith(start), "the message is the beginning of what was said");
     assert.ok(message.length < 1000 || start.length > 500, "no more is cut than must be");
   }
-});
-
-test("an image is too old by the features that it lists, or by its refusal if it lists none", () => {
-  const refusal = (message: string): JobReport => ({ ...report(message), reason: "InvalidConfig" });
-  const unknown = refusal('unknown command "x"');
-  const current = parseJobReport(encodeReport(unknown));
-  assert.ok(current);
-  assert.equal(neededRelease(current, "standbyHistory"), undefined);
-  const listed = { ...refusal("any text"), features: ["archive"] };
-  assert.equal(neededRelease(listed, "standbyHistory"), "Quoin 0.4 or later");
-  assert.equal(neededRelease(listed, "archive"), undefined);
-  for (const text of [unknown.message, "Unknown option '--x'", 'quoin: no program called "past"']) {
-    assert.equal(neededRelease(refusal(text), "search"), "Quoin 0.3 or later");
-    assert.equal(neededRelease(report(text), "search"), undefined);
-  }
-  assert.equal(neededRelease(refusal("set --key"), "search"), undefined);
 });
 
 test("parseJobReport() takes nothing but a report", () => {

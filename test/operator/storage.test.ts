@@ -185,7 +185,7 @@ test("the status shows the quota's use, warns from 80 %, and explains the alarm"
   assert.match(told(world, "StorageReady"), /^False Alarm/);
 });
 
-test("members that cannot compact for the quota get other advice, and their restart is no compaction", () => {
+test("a restart of the members is no compaction for the quota", () => {
   const world = create("1Gi");
   run(world);
   world.dbSizeBytes = 200 * mebibyte;
@@ -194,7 +194,6 @@ test("members that cannot compact for the quota get other advice, and their rest
   assert.match(told(world, "Degraded"), /History is compacted once/);
   world.compactedRevision = undefined;
   run(world);
-  assert.match(told(world, "Degraded"), /needs Quoin 0.3 or later.*etcdctl compact /s);
   world.compactedRevision = 400;
   world.dbSizeBytes = mebibyte;
   run(world);

@@ -4,6 +4,7 @@
  */
 
 import type { BackupErrorCode, JobReport } from "../../src/backup/index.ts";
+import { quoinVersion } from "../../src/lib/version.ts";
 import { buildSecret, otherSecret } from "../../src/operator/cluster/act/secrets.ts";
 import { ClaimTimes } from "../../src/operator/cluster/claim-times.ts";
 import type { LastAnswers } from "../../src/operator/cluster/last-answers.ts";
@@ -16,6 +17,7 @@ import {
   causeSick,
   componentInspect,
   hasTls,
+  imageVersion,
   inspectJobName,
   labelComponent,
   labelMember,
@@ -236,6 +238,8 @@ export class World {
   clientPort: Probe["clientPort"] = { plainClients: [], authEnabled: false };
   /** Members that run this image report no `clientPort`, and its Jobs lack --enable-auth. */
   oldImage: string | undefined;
+  /** The versions of images whose tag is not their version. */
+  readonly versionsByTag = new Map<string, string>();
   certificateUsers: NonNullable<Observed["certificateUsers"]> = [];
   /** When true nothing happens by itself. */
   frozen = false;
@@ -522,10 +526,11 @@ export class World {
     const probe = isAnswering
       ? { ...this.#probe(incarnation, volume, pod), ...copy, ...lag }
       : undefined;
+    const image = set?.template?.containers[0]?.image;
     return {
       name,
       ...(volume && ours(volume) ? { volume: { name: volume.claim, ...volume, lost: false } } : {}),
-      ...(set ? { statefulSet: { ...set, controlled: true, deleting: false } } : {}),
+      ...(set ? { statefulSet: { ...set, image, controlled: true, deleting: false } } : {}),
       ...(set?.record ? { recorded: set.record } : {}),
       ...(observedPod ? { pod: observedPod } : {}),
       ...(job
@@ -572,8 +577,22 @@ export class World {
     return { found: { ...log, appliedIndex: log.lastLogIndex, clusterID, ...flags } };
   }
 
+  /** What the members and Jobs of this image report. */
+  protected versionIn(image: string): string {
+    const tag = imageVersion(image);
+    return this.versionsByTag.get(tag) ?? (/^\d+\.\d+\.\d+$/.test(tag) ? tag : quoinVersion);
+  }
+
+  /** Gives a new cluster a version that an earlier operator has accepted, and this one would refuse. */
+  startedWith(version: string): this {
+    this.edit({ version });
+    this.cluster = { ...this.cluster, status: { version, image: `quoin:${version}` } };
+    return this;
+  }
+
   #probe(incarnation: Incarnation, volume: VolumeState | undefined, pod: PodState): Probe {
-    const isOld = this.oldImage && pod.template?.containers[0]?.image === this.oldImage;
+    const image = pod.template?.containers[0]?.image ?? "";
+    const isOld = image === this.oldImage;
     const leader = this.hasQuorum(incarnation) ? incarnation.leader : undefined;
     const log = volume === undefined ? {} : { log: logOf(volume) };
     if (this.nodeOf.size > 0 && leader !== undefined && leader !== this.#term.leader) {
@@ -587,7 +606,7 @@ export class World {
         ? {}
         : { disk: { diskFreeBytes: volume.freeBytes, diskSizeBytes: 2 ** 30 } }),
       ...(this.clientPort && !isOld && { clientPort: this.clientPort }),
-      version: "0.1.0",
+      version: this.versionIn(image),
       raftTerm: this.#term.number,
       raftIndex: 10,
       dbSizeBytes: this.dbSizeBytes,

@@ -74,8 +74,11 @@ test("--force names the writes beyond a damaged archive, and a script still need
 });
 
 test("a successor's writes are left behind only with --yes, also with an older image", async () => {
-  for (const more of [{ lacks, successor: "other/a" }, { problem: lacks }]) {
-    const stale = standbyWith({ ...held, ...more });
+  const old = standbyWith({ ...held, problem: lacks });
+  for (const stale of [
+    standbyWith({ ...held, lacks, successor: "other/a" }),
+    { ...old, status: { ...old.status, version: "0.9.0" } },
+  ]) {
     const { code, text, written } = await promote("--force", stale);
     assert.deepEqual([code, written], [1, undefined]);
     assert.match(text, /revision 267.*revision 40.*--yes/s);

@@ -124,7 +124,6 @@ fields:
   status.role, status.backups: {note: Only for a column of `kubectl get`.}
   status.settledConsents: {note: The newest first. Absent until spec.pair was first seen.}
   status.version, status.image: {note: Latched at creation.}
-  status.upgradeImage: {note: It replaces `image` once the members run it.}
   status.podIds: {name: PodIds, enum: [Assigned]}
   status.ipFamilyPolicy: {enum: [PreferDualStack]}
   status.ipFamilyPolicy, status.podDefaults, status.resilienceDefaults: {note: Absent in clusters of older operators.}

@@ -6,6 +6,7 @@
  *
  * Terms: src/operator/DESIGN.md#terms
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { WantedAccess } from "../../backup/index.ts";
 import { ArchiveClient, quoinpb, refusalOf } from "../../client/archive/index.ts";
@@ -13,6 +14,7 @@ import { type Client, isEtcdError, type RpcError } from "../../client/index.ts";
 import { QuotasClient } from "../../client/tenants/index.ts";
 import { hexId, memberId } from "../../core/types.ts";
 import { messageOf } from "../../lib/caught.ts";
+import { isTooOld } from "../../lib/version.ts";
 import type { Clock } from "../../ports/index.ts";
 import {
   AccessDenied,
@@ -313,7 +315,8 @@ export class ClientAdmin implements EtcdAdmin {
     const body = await page(endpoint, "/version", this.#access.get(endpoint)?.tls, signal);
     const version = body?.["quoin"] ?? body?.["quoinserver"];
     if (typeof version !== "string") return undefined; // The caller uses the etcd version.
-    this.#versions.set(endpoint, version);
+    // An upgraded pod may get the same address, and a stale old version would stop the upgrade.
+    if (!isTooOld(version)) this.#versions.set(endpoint, version);
     return version;
   }
 

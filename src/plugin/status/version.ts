@@ -50,7 +50,7 @@ interface PartVersion {
 }
 
 /** The label has the version of the chart or manifest. A user may have chosen another image. */
-export async function operatorVersions(
+async function operatorVersions(
   context: CommandContext,
   signal: AbortSignal,
 ): Promise<PartVersion[]> {

@@ -27,7 +27,16 @@ import {
   resources,
 } from "../../../src/operator/types/index.ts";
 import { planSchedule } from "../status/checked-plans.ts";
-import { backup, cluster, done, failure, nowMs, observedSchedule, schedule } from "./records.ts";
+import {
+  backup,
+  cluster,
+  done,
+  failure,
+  nowMs,
+  observedSchedule,
+  oldRefusal,
+  schedule,
+} from "./records.ts";
 
 type Spec = Partial<EtcdBackupScheduleSpec>;
 
@@ -266,14 +275,14 @@ test("a refused or foreign Deployment holds up no backup", () => {
 });
 
 test("condition Archiving names what the pod reports", () => {
-  const unknown = { ...failure("InvalidConfig"), message: 'unknown command "archive"; use save' };
+  const unknown = oldRefusal('unknown command "archive"; use save');
   const pods: [string, ObservedArchiver["pod"]][] = [
     ["Unknown Starting", undefined],
     ["Unknown NoReport", { isReportDue: true, exit: unknown }],
     ["False ImageTooOld", { isReportDue: false, exit: unknown, stuck: "CrashLoopBackOff" }],
     ["False ArchiverFailing", { isReportDue: false, exit: failure("AccessDenied") }],
     ["False ArchiverStuck", { isReportDue: false, stuck: "ImagePullBackOff" }],
-    ["False MembersTooOld", { isReportDue: true, status: { state: "Unsupported" } }],
+    ["False ImageTooOld", { isReportDue: true, status: { state: "Unsupported" } }],
     ["False ArchiverFailing", { isReportDue: true, status: report({ state: "Failing" }) }],
     ["Unknown TakingBase", { isReportDue: true, status: { state: "TakingBase" } }],
     ["False Lagging", { isReportDue: true, status: report({ completeTime: before(71) }) }],

@@ -14,10 +14,10 @@ import {
   ago,
   backup,
   cluster,
-  failure,
   job,
   nowMs,
   observedSchedule,
+  oldRefusal,
   schedule,
   success,
 } from "./records.ts";
@@ -91,12 +91,9 @@ test("status says for whom a backup is encrypted, and how it was opened", () => 
 });
 
 test("an image that does not know a flag is named as too old", () => {
-  const report = { ...failure("InvalidConfig"), message: "Unknown option '--encrypt-to'" };
-  const { message } = plan({ job: job({ state: "failed", report }) }).status;
-  assert.match(
-    message ?? "",
-    /too old.*Nothing was stored.*--encrypt-to.*upgrade the cluster's image/s,
-  );
+  const report = oldRefusal("Unknown option '--encrypt-to'");
+  const { reason, message } = plan({ job: job({ state: "failed", report }) }).status;
+  assert.match(`${reason} ${message}`, /^ImageTooOld .*--encrypt-to.*spec.version/s);
 });
 
 test("no backup starts before a bootstrap restore has latched the cluster's id", () => {

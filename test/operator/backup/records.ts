@@ -1,6 +1,7 @@
 // Fixtures for the backup tests.
 
 import type { JobReport, Manifest } from "../../../src/backup/index.ts";
+import { quoinVersion } from "../../../src/lib/version.ts";
 import type { BackupJob, ObservedSchedule } from "../../../src/operator/backup/observe/observe.ts";
 import type {
   EtcdBackup,
@@ -107,6 +108,15 @@ export const failure = (reason: NonNullable<JobReport["reason"]>): JobReport => 
   outcome: "Failed",
   reason,
   message: `it was ${reason}`,
+  seconds: {},
+  version: quoinVersion,
+});
+
+/** How the first releases, which report no version, refuse an unknown command or flag. */
+export const oldRefusal = (message: string): JobReport => ({
+  outcome: "Failed",
+  reason: "InvalidConfig",
+  message,
   seconds: {},
 });
 

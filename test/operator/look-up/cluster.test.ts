@@ -11,7 +11,7 @@ import type {
 } from "../../../src/operator/cluster/observe/index.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
 import { conditionOf, type EtcdClusterSpec } from "../../../src/operator/types/index.ts";
-import { cluster, failure, manifest, success } from "../backup/records.ts";
+import { cluster, failure, manifest, oldRefusal, success } from "../backup/records.ts";
 import { playRestore } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
@@ -101,7 +101,7 @@ test("a repeated lookup names a refused pod once", (t) => {
 
 test("no error, lost report or old result starts an empty cluster", () => {
   const { empty: _, ...unknown } = empty;
-  const tooOld = { ...failure("InvalidConfig"), message: 'unknown command "newest"' };
+  const tooOld = oldRefusal('unknown command "newest"');
   const ambiguous = { ...failure("AmbiguousSource"), message: "Choose one (--lineage)." };
   const keyless = {
     ...failure("KeyMissing"),
@@ -114,9 +114,9 @@ test("no error, lost report or old result starts an empty cluster", () => {
       /^RestoreSourceMissing DestinationUnreachable: /,
     ],
     [{ report: { ...failure("NoVerifiedBackup"), empty: true } }, /NoVerifiedBackup: /],
-    [{ report: ambiguous }, /AmbiguousSource: .*source.location.lineage/],
-    [{ report: keyless }, /KeyMissing: Add it to the Secret\n/],
-    [{ report: tooOld }, /image \S+ is too old/],
+    [{ report: ambiguous }, /AmbiguousSource: .*source.location.lineage/s],
+    [{ report: keyless }, /KeyMissing: .*Add it to the Secret\.\n/s],
+    [{ report: tooOld }, /ImageTooOld: .*spec.version/s],
     [{ stuck: "ImagePullBackOff" }, /cannot search s3:\/\/b: ImagePullBackOff/],
     [{ state: "complete" }, /ended without a result/],
     [{ state: "complete", report: unknown }, /ended without a result/],

@@ -17,6 +17,7 @@ import type { ControllerOptions } from "../../../src/operator/reconcile.ts";
 import { act } from "../../../src/operator/restore/act.ts";
 import { buildCluster, buildSafetyBackup } from "../../../src/operator/restore/objects.ts";
 import { observeRestore } from "../../../src/operator/restore/observe.ts";
+import type { RestorePlan } from "../../../src/operator/restore/plan/types.ts";
 import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
 import {
   apiVersion,
@@ -25,8 +26,15 @@ import {
   type Job,
   type KubeObject,
 } from "../../../src/operator/types/index.ts";
-import { backup, cluster, failure, nowMs, schedule, success } from "../backup/records.ts";
-import type { RestorePlan } from "../../../src/operator/restore/plan/types.ts";
+import {
+  backup,
+  cluster,
+  failure,
+  nowMs,
+  oldRefusal,
+  schedule,
+  success,
+} from "../backup/records.ts";
 import { planRestore } from "../status/checked-plans.ts";
 
 const storage = { s3: { bucket: "b", prefix: "p" } };
@@ -307,7 +315,7 @@ test("a schedule's backup does not silently stand in for its newer archive", asy
   const { later } = await begin(ofSchedule(), target, archiving);
   const { status } = later(40, { report: success({ startTime: after(-3600) }) });
   assert.deepEqual([status.phase, status.source], ["Failed", undefined]);
-  assert.match(status.message ?? "", /archive reaches .* image \S+ .*backupRef/s);
+  assert.match(status.message ?? "", /archive reaches .*backupRef/s);
   assert.ok(later(40, { report: success({ startTime: after(-4) }) }).status.source);
 });
 
@@ -326,13 +334,13 @@ test("a schedule's EtcdBackup is restored unless the storage has a successor or 
   const plain = schedule({}, { lastVerifiedBackup: "one" });
   const { command, later } = await begin(ofSchedule(), target, plain, one);
   assert.match(command, /newest --cluster=shop\/demo --schedule=shop\/nightly --lineage=lin /);
-  const tooOld = { ...failure("InvalidConfig"), message: 'unknown command "newest"' };
+  const tooOld = oldRefusal('unknown command "newest"');
   for (const [report, outcome] of [
     [success(), /^PreFlight 7 s3:..b.p.a.db $/],
     [success({ revision: 9 }), /^PreFlight 9 /],
     [failure("NoVerifiedBackup"), /^PreFlight 7 \S+ $/],
     [failure("AccessDenied"), /^PreFlight 7 .*not searched .*AccessDenied/],
-    [tooOld, /^PreFlight 7 .*too old/],
+    [tooOld, /^PreFlight 7 .*not searched .*ImageTooOld/],
     [failure("DestinationUnreachable"), /^PreFlight undefined/],
     [failure("AmbiguousSource"), /^Failed undefined/],
   ] as const) {
@@ -340,20 +348,6 @@ test("a schedule's EtcdBackup is restored unless the storage has a successor or 
     const warning = phases?.[0]?.message ?? "";
     assert.match(`${phase} ${source?.revision} ${source?.uri} ${warning}`, outcome);
   }
-});
-
-test("a schedule whose image is too old to archive is restored from its EtcdBackup, as without the field", async () => {
-  const tooOld = { type: "Archiving", status: "False", reason: "ImageTooOld" } as const;
-  const conditions = [
-    { ...tooOld, message: "", observedGeneration: 1, lastTransitionTime: after(0) },
-  ];
-  const kindWith = async (more: object) => {
-    const it = schedule({ continuous: {} }, { lastVerifiedBackup: "one", conditions, ...more });
-    const { resolution } = await observe(ofSchedule(), target, it, one);
-    return resolution?.kind === "search" && resolution.search.known ? "known" : resolution?.kind;
-  };
-  assert.equal(await kindWith({}), "known");
-  assert.equal(await kindWith({ archive: { lastRestorableTime: after(-5) } }), "search");
 });
 
 test("an encrypted archive without a private key fails before the safety backup", async () => {
@@ -368,19 +362,12 @@ test("a refused target and an old image fail the request before its safety backu
   const source = { location: storage, targetRevision: 5, history: "h1" };
   const { command, later } = await begin(request({ source }), target);
   assert.deepEqual(targetIn(command), { targetRevision: 5, history: "h1" });
-  for (const [reason, message, outcome] of [
-    [
-      "TargetUnavailable",
-      "Try 10:00, or set --history.",
-      /Try 10:00, or set source.history\nNothing/,
-    ],
-    [
-      "InvalidConfig",
-      "Unknown option '--history'",
-      /too old .* archive\n.*use Quoin 0.3 or later/s,
-    ],
+  const unavailable = { ...failure("TargetUnavailable"), message: "Try 10:00, or set --history." };
+  for (const [report, outcome] of [
+    [unavailable, /Try 10:00, or set source.history\.\nNothing/],
+    [oldRefusal("Unknown option '--history'"), /ImageTooOld: .*spec.version/s],
   ] as const) {
-    const { status, make } = later(1, { report: { ...failure(reason), message } });
+    const { status, make } = later(1, { report });
     assert.deepEqual([status.phase, status.source, make], ["Failed", undefined, undefined]);
     assert.match(status.message ?? "", outcome);
   }

@@ -9,14 +9,15 @@ import { sides } from "./bucket.ts";
 import { adopt } from "./disasters.ts";
 import { manifest, Pair } from "./pair.ts";
 import { podObstacles } from "./pair-site.ts";
-import { promote, severityOf, started } from "./steps.ts";
+import { promote, severityOf, started, startedWithoutClaims } from "./steps.ts";
 
 const [a, b] = sides;
 
 /** `a` has no epoch, as after an upgrade or a conversion, and has yet to run its claim's Job. */
 async function withoutEpoch(): Promise<Pair> {
-  const pair = await started(1, false);
+  const pair = await startedWithoutClaims();
   pair.site(a).knowsEpochs = true;
+  pair.site(a).claimJob = undefined;
   return pair;
 }
 

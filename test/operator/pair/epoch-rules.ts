@@ -43,7 +43,7 @@ export class EpochRules {
       otherThan(site.side),
       `${site.side} begins to serve in the other side's epoch`,
     );
-    assert.ok(isFresh || !site.knowsEpochs, `${site.side} begins to serve without a fresh claim`);
+    assert.ok(isFresh, `${site.side} begins to serve without a fresh claim`);
   }
 
   #mayStartBlind({ cluster, token }: PairSite): boolean {

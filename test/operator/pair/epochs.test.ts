@@ -10,7 +10,7 @@ import { harm } from "../recovery/losses.ts";
 import { type Side, sides } from "./bucket.ts";
 import { adopt, loseQuorum, recover, restoreInPlace } from "./disasters.ts";
 import { manifest, type Pair } from "./pair.ts";
-import { promote, serving, severityOf, started } from "./steps.ts";
+import { promote, serving, severityOf, started, startedWithoutClaims } from "./steps.ts";
 
 const [a, b] = sides;
 
@@ -25,10 +25,10 @@ async function moveTo(pair: Pair, prefix: string): Promise<void> {
   await pair.assertServedBy(a);
 }
 
-async function promoteDuringRestore(pair: Pair, knowsEpochs: boolean): Promise<void> {
+async function promoteDuringRestore(pair: Pair): Promise<void> {
   pair.delete(a);
   pair.apply(a, manifest(a));
-  Object.assign(pair.site(a), { knowsEpochs }).slow.add("seedJob");
+  pair.site(a).slow.add("seedJob");
   await pair.until(() => pair.site(a).cluster.status?.pair?.start === "Restore");
   await promote(pair, "promote");
   pair.apply(a, manifest(b));
@@ -138,9 +138,8 @@ test("a side whose clients have gone back says that it may have the newer writes
   }
 });
 
-test("a restore that a promotion has overtaken becomes the standby, but serves without claims", async () => {
-  await promoteDuringRestore(await started(), true);
-  await assert.rejects(promoteDuringRestore(await started(1, false), false), /other side's epoch/);
+test("a restore that a promotion has overtaken becomes the standby", async () => {
+  await promoteDuringRestore(await started());
 });
 
 test("a side without a quorum learns of a promotion, is offered no recovery, and follows", async () => {
@@ -468,18 +467,21 @@ test("a planned switchover runs no Job for its claim, and reports no lost epoch"
   assert.equal(pair.site(b).cluster.status?.turn?.number, 2);
 });
 
-test("sides with and without claims switch over, and continue each other's epoch numbers", async () => {
-  const pair = await started(1, false);
-  const numbers = [];
-  for (const [at, primary] of [b, a, b, a, b].entries()) {
-    pair.site(a).knowsEpochs = at > 0;
-    pair.site(b).knowsEpochs = at > 2;
-    pair.sync(primary);
-    await pair.assertServedBy(primary);
-    numbers.push((await pair.bucket.epochs()).lastNumber);
-    assert.equal((await pair.bucket.epochs()).all.at(-1)?.side, primary);
-  }
-  assert.deepEqual(numbers, [1, 3, 4, 6, 7]);
+test("a side whose image cannot claim does not start, until it is upgraded", async () => {
+  const pair = await startedWithoutClaims();
+  assert.ok(pair.site(a).serves);
+  assert.match(pair.site(a).says("Ready"), /^True Serving/);
+  assert.equal(severityOf(pair, a, "ImageTooOld"), "Warning");
+  pair.sync(b);
+  await pair.wait(120);
+  assert.deepEqual(serving(pair), []);
+  assert.match(
+    pair.site(b).says("Degraded"),
+    /^True TurnNotClaimed: .*To claim it, .*spec.version/s,
+  );
+  for (const site of pair.sites.values()) site.knowsEpochs = true;
+  await pair.assertServedBy(b);
+  assert.equal((await pair.bucket.epochs()).all.at(-1)?.side, b);
 });
 
 test("adopted volumes of a closed side claim an epoch only when they reopen", async () => {
@@ -579,14 +581,14 @@ test("a forced side claims without its archiver", async () => {
 });
 
 test("a side that an older release has reopened claims after the upgrade", async () => {
-  const pair = await started(1, false);
+  const pair = await startedWithoutClaims();
   pair.site(b).slow.add("archiver");
   pair.sync(b);
   await pair.settle();
   pair.delete(b);
   pair.consent(a, consentFor("reopen", pair.site(a).cluster));
   await pair.settle();
-  assert.equal(pair.site(a).cluster.status?.turn, undefined);
+  assert.equal(pair.site(a).cluster.status?.turn?.number, undefined);
   pair.site(a).knowsEpochs = true;
   await pair.settle();
   assert.equal(pair.site(a).cluster.status?.turn?.number, 2);

@@ -7,7 +7,6 @@ import { runClaim } from "../../../src/backup/epochs/command.ts";
 import { EpochWatch } from "../../../src/backup/epochs/watch.ts";
 import {
   BackupError,
-  features,
   forceReopenVariable,
   type JobReport,
   type NewestEpoch,
@@ -32,7 +31,7 @@ import {
   isStandby,
   type Job,
 } from "../../../src/operator/types/index.ts";
-import { failure, schedule } from "../backup/records.ts";
+import { failure, oldRefusal, schedule } from "../backup/records.ts";
 import { SharedStorage, Site } from "../switchover/site.ts";
 import { Refused } from "../world.ts";
 import { type Bucket, type Data, done, otherThan, type Side, type Surroundings } from "./bucket.ts";
@@ -332,6 +331,14 @@ export class PairSite extends Site {
     return this.isCutOff || bucket.isDown || isRefused ? undefined : bucket;
   }
 
+  /** Makes this a side whose image has never claimed an epoch. */
+  dropClaims(): void {
+    const { turn: _, ...status } = this.cluster.status ?? {};
+    this.cluster = { ...this.cluster, status };
+    this.knowsEpochs = false;
+    this.#watch = undefined;
+  }
+
   /** One round of the archiver. */
   async archive(): Promise<void> {
     const { side, revision, record } = this;
@@ -380,7 +387,7 @@ export class PairSite extends Site {
       job.report = failure("DestinationUnreachable");
     if (job?.report && result) {
       const { handover: _, ...report } = job.report;
-      job.report = { ...report, ...result, features: this.#features };
+      job.report = { ...report, ...result };
     }
     for (const field of storageJobs) await this.#runStorageJob(field);
   }
@@ -393,10 +400,8 @@ export class PairSite extends Site {
     return this.#commandReport;
   }
 
-  get #features(): string[] {
-    return this.isTooOld
-      ? []
-      : Object.keys(features).filter((it) => it !== "turns" || this.knowsEpochs);
+  protected override versionIn(image: string): string {
+    return this.knowsEpochs ? super.versionIn(image) : "0.12.0";
   }
 
   /** Resolves to more fields for its report once it has filled the volume. */
@@ -442,10 +447,7 @@ export class PairSite extends Site {
     const options = this.#options.get(field);
     const isRunning = job?.state === "running" && this.#hasNode(job, this.nodeWaitMs);
     if (isRunning && options && !this.slow.has(field)) {
-      const report = {
-        ...(await this.#askStorage(options).catch(asReport)),
-        features: this.#features,
-      };
+      const report = await this.#askStorage(options).catch(asReport);
       this[field] = {
         ...job,
         report,
@@ -458,8 +460,8 @@ export class PairSite extends Site {
   }
 
   async #askStorage(options: JobOptions): Promise<JobReport> {
-    if (!this.#features.includes(options.kind === "claim" ? "turns" : "pair"))
-      return failure("InvalidConfig");
+    if (this.isTooOld || (options.kind === "claim" && !this.knowsEpochs))
+      return oldRefusal(`unknown command "${options.kind}"`);
     const bucket = this.#reach(this.#bucketOf(options));
     if (bucket === undefined) return failure("DestinationUnreachable");
     if (options.kind === "newest" && options.pair)

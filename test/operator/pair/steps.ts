@@ -6,14 +6,25 @@ import { manifest, Pair } from "./pair.ts";
 
 const [a, b] = sides;
 
-export async function started(replicas = 1, knowsEpochs = true): Promise<Pair> {
+export async function started(replicas = 1): Promise<Pair> {
   const pair = new Pair();
-  for (const side of sides) {
-    pair.apply(side, { replicas, ...manifest(a) });
-    pair.site(side).knowsEpochs = knowsEpochs;
-  }
+  for (const side of sides) pair.apply(side, { replicas, ...manifest(a) });
   await pair.assertServedBy(a);
   pair.hasConsent = true;
+  return pair;
+}
+
+/** `a` serves without an epoch, as earlier operators have allowed with an image from before claims. */
+export async function startedWithoutClaims(): Promise<Pair> {
+  const pair = new Pair();
+  for (const side of sides) pair.apply(side, { replicas: 1, ...manifest(a) });
+  pair.site(b).knowsEpochs = false;
+  await pair.assertServedBy(a);
+  pair.hasConsent = true;
+  for (const key of [...pair.bucket.objects.keys()])
+    if (key.includes("_pairs/")) pair.bucket.objects.delete(key);
+  pair.site(a).dropClaims();
+  await pair.settle();
   return pair;
 }
 

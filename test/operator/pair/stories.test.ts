@@ -346,7 +346,7 @@ test("wrong sides, no schedule and an old image are named, and nothing starts", 
     [{ sides: ["other/a", b] }, {}, /put ns\/a into spec.pair.sides/],
     [{ scheduleRef: { name: "hourly" } }, {}, /EtcdBackupSchedule named hourly/],
     [{}, { hasSchedule: false }, /EtcdBackupSchedule with continuous/],
-    [{}, { isTooOld: true }, /spec.version .* Quoin 0.12 or later/],
+    [{}, { isTooOld: true }, /ImageTooOld: .*spec.version/s],
   ] as const;
   for (const [fields, state, advice] of cases) {
     const pair = new Pair();
@@ -370,7 +370,7 @@ test("a source whose image is too old for spec.pair says so after its handover",
   const pair = await closed();
   pair.site(a).isTooOld = true;
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: .*set spec.version/s);
+  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: .*too old.*spec.version/s);
   assert.equal(pair.advised(a, "reopen"), undefined);
 });
 

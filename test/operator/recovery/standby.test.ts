@@ -105,13 +105,9 @@ test("a standby follows for days without a problem, and serves no client", async
   assert.match(await registry.metrics(), /standby\{.*\} 1\n.*standby_lag_seconds\{.*\} 2\n/s);
 });
 
-test("a takeover reaches the pod, and an image that cannot take over is named", () => {
+test("a takeover reaches the pod", () => {
   const world = new StandbyWorld({ ...following, standby: { takeOver: "x" } });
   assert.equal(world.promote, "TakeOver x ns/a");
-  const problem = 'promote holds "TakeOver x ns/a". Write IfSourceStopped or Force to promote.';
-  world.report = { state: "Following", problem };
-  run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: .*set spec.version .* Quoin 0.5/s);
   world.report = { state: "AwaitingHandover" };
   run(world);
   assert.match(world.says("Ready"), /^True AwaitingHandover/);
@@ -238,7 +234,7 @@ test("source.history replaces the Job and keeps the volume, and an old image say
   for (const job of world.jobs.values())
     job.report = { outcome: "Failed", reason: "InvalidConfig", message, seconds: {} };
   run(world);
-  assert.match(world.says("Degraded"), /too old.*source\.history/s);
+  assert.match(world.says("Degraded"), /ImageTooOld: .*spec.version/s);
 });
 
 test("the kubelet can update the keys of a standby's pod", () => {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { lossOf } from "../../../src/operator/cluster/plan/facts/loss.ts";
 import { harm, votersOf } from "../recovery/losses.ts";
 import { requestNamed } from "../recovery/restores.ts";
-import { changes, formed, told } from "../retire/rig.ts";
+import { changes, formed } from "../retire/rig.ts";
 import { run } from "../story.ts";
 import type { World } from "../world.ts";
 
@@ -65,20 +65,6 @@ test("only the first rule waits for a member that is down", () => {
     run(world);
     assert.equal(rules(world), wanted);
   }
-});
-
-test("a rollback is refused once the cluster has had a quota, even one set by hand", () => {
-  const plain = formed();
-  const limited = formed();
-  setByHand(limited, "/a/", 5);
-  setByHand(limited, "/a/", 0);
-  for (const world of [plain, limited]) world.edit({ version: "0.7.0" });
-  assert.equal(changes(run(plain)).length, 3);
-  assert.deepEqual(run(limited), []);
-  assert.match(
-    told(limited, "Degraded"),
-    /^True InvalidSpec: .*quoin:0.7.0.*set spec.version back/s,
-  );
 });
 
 test("a member whose image is too old for its data is not lost", () => {

@@ -12,7 +12,7 @@ import {
   remedyText,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { failure, schedule } from "../backup/records.ts";
+import { failure, oldRefusal, schedule } from "../backup/records.ts";
 import { sides } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { requestNamed } from "../recovery/restores.ts";
@@ -169,7 +169,7 @@ test("an older cluster runs no Job, and gets a Warning", () => {
 
 test("an older image is asked once, and the next image again", () => {
   const { world, jobs } = corrected();
-  jobs.report = { ...failure("InvalidConfig"), features: ["search"] };
+  jobs.report = oldRefusal("Unknown option '--before-lineage'");
   assert.deepEqual(
     [settled(world), settled(world, 600), jobs.count],
     ["none True", "none True", 1],

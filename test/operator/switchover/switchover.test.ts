@@ -284,15 +284,12 @@ test("an image that is too old for a handover is named", () => {
     outcome: "Failed",
     reason: "InvalidConfig",
     message: "",
-    features: [],
+    version: "0.9.0",
     seconds: {},
   } as const;
   a.job &&= { ...a.job, report };
   run(a);
-  assert.match(
-    a.says("Degraded"),
-    /^True HandoverBlocked: .*set spec.version .* Quoin 0.5 or later/s,
-  );
+  assert.match(a.says("Degraded"), /^True HandoverBlocked: .*too old.*spec.version/s);
 });
 
 /** A source whose standby was promoted at `revision`, and that is asked to follow it. */

@@ -4,11 +4,8 @@ quietly
 members-report null
 edit {tls: {peer: {mode: Secret, secretRef: {name: peers}}}}
 run
-  = Available=True(QuorumHealthy) Progressing=False(TLSSwitchBlocked) Degraded=True(TLSSwitchBlocked) Stalled
+  = Available=True(QuorumHealthy) Progressing=True(SwitchingTLS) Degraded=False(AsExpected) Reconciling
   = members a-m2*
-  = a-m2 cannot accept plain text and TLS together
-  = The switch of TLS starts after the upgrade.
-  = - To go on, set spec.version to Quoin 0.2 or later instead of quoin:1.0.0
 members-report {}
 # No member restarts for certificates that would not work.
 run

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { authority } from "../../../rigs/tls/certificates.ts";
-import { object, secret } from "../import/namespace.ts";
+import { secret } from "../import/namespace.ts";
 import { certificate, Sites } from "./sites.ts";
 
 const line = "switchover orders --to=dr/orders --apply";
@@ -12,11 +12,6 @@ const identity = await generateIdentity();
 const recipients = [await identityToRecipient(identity)];
 const schedule = ["EtcdBackupSchedule", "all"] as const;
 const otherCa = authority("other");
-const oldPod = object("Pod", "seed", {
-  spec: { containers: [{ name: "quoin", image: "quoin:0.4.2" }] },
-  status: { phase: "Running" },
-});
-const oldLabel = { metadata: { labels: { "app.kubernetes.io/version": "0.4.0" } } };
 
 const problems: [check: string, advice: RegExp, spoil: (sites: Sites) => void][] = [
   ["standby", /make dr\/orders follow/, ({ shop }) => shop.remove(...schedule)],
@@ -82,11 +77,10 @@ const problems: [check: string, advice: RegExp, spoil: (sites: Sites) => void][]
   ["certificates", /allowPlaintext/, ({ shop }) => shop.setStatus({ plainClients: { count: 1 } })],
   [
     "versions",
-    /members of shop\/orders from 0.4.0/,
-    ({ shop }) => shop.setStatus({ members: [{ version: "0.10.0" }, { version: "0.4.0" }] }),
+    /shop\/orders runs Quoin 0.15.0: .*spec.version/,
+    ({ shop }) => shop.setStatus({ members: [{ version: "0.17.0" }, { version: "0.15.0" }] }),
   ],
-  ["versions", /image of dr\/orders from 0.4.2/, ({ dr }) => dr.put(oldPod)],
-  ["versions", /operator of shop/, ({ shop }) => shop.edit("Deployment", "operator", oldLabel)],
+  ["versions", /dr\/orders runs Quoin 0.12.0/, ({ dr }) => dr.setStatus({ version: "0.12.0" })],
   ["versions", /unknown field "spec.handover"/, ({ shop }) => Object.assign(shop, { isOld: true })],
 ];
 
@@ -120,12 +114,4 @@ test("the way back uses the new cluster's names for a storage and a key that the
   const { source, encryption } = sites.shop.cluster.spec.bootstrap?.restore ?? {};
   assert.deepEqual(source, { location: { ...destination, cluster: "dr/orders" } });
   assert.deepEqual(encryption, sites.dr.key);
-});
-
-test("a version that cannot be read passes, and the cause is shown", async () => {
-  const sites = new Sites();
-  sites.shop.remove("Deployment", "operator");
-  const { code, text } = await sites.quoin(line);
-  assert.match(text, /not known.* shop\/orders \(no Deployment/);
-  assert.equal(code, 0);
 });

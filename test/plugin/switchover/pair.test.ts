@@ -17,7 +17,7 @@ async function ends(sites: Sites, line: string, code = 0): Promise<string> {
 }
 
 function paired(): Sites {
-  const sites = new Sites().upgrade();
+  const sites = new Sites();
   for (const site of [sites.shop, sites.dr]) site.setSpec({ pair: { sides, primary: shop } });
   sites.settle();
   return sites;
@@ -59,7 +59,7 @@ test("a pair needs no --to, and only its primary changes, first on the standby",
 
 test("a second run ends an interrupted one and moves the clients, also if only the standby has spec.pair", async () => {
   const halfPaired = (): Sites => {
-    const sites = new Sites().upgrade();
+    const sites = new Sites();
     sites.dr.setSpec({ pair: { sides, primary: dr } });
     return sites;
   };
@@ -85,14 +85,14 @@ test("a second run ends an interrupted one and moves the clients, also if only t
 });
 
 test("it makes no pair of clusters without spec.pair", async () => {
-  const sites = new Sites().upgrade();
+  const sites = new Sites();
   await ends(sites, `${forth} --apply`);
   assert.match(JSON.stringify(sites.writes), /takeOver.*handover.*replaces/);
   assert.doesNotMatch(JSON.stringify(sites.writes), /pair/);
 });
 
 test("a side that gets spec.pair names the one of its schedules that the standby follows", async () => {
-  const sites = new Sites().upgrade();
+  const sites = new Sites();
   sites.dr.setSpec({ pair: { sides, primary: shop } });
   sites.shop.edit(...schedule, { metadata: { name: "second" }, spec: { suspend: true } });
   await ends(sites, `${forth} --apply`);

@@ -1,6 +1,8 @@
 /** Two clusters in memory, with a toy operator that takes one step whenever the plugin pauses. */
+
 import { generateIdentity } from "age-encryption";
 import { authority, leaf } from "../../../rigs/tls/certificates.ts";
+import { quoinVersion } from "../../../src/lib/version.ts";
 import { type KubeApi, KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
 import {
   consentsTo,
@@ -55,7 +57,6 @@ export class TestSite {
       }),
       object("EtcdUser", "app", { spec: { clusterRef, authentication, roles: ["app"] } }),
       object("EtcdRole", "app", { spec: { clusterRef, permissions: [{ prefix: "/" }] } }),
-      object("Deployment", "operator", { spec: { template: {} } }),
       secret("app-password", { password: "hunter2" }),
       secret(`s3-${namespace}`, {}),
       secret(`key-${namespace}`, { identity }),
@@ -148,7 +149,6 @@ export class Sites {
   /** The next patch is stored, but its answer is lost. */
   losesAnswer = false;
   #ms = 0;
-  #version = "0.5.0";
 
   constructor(drNamespace = "dr") {
     this.dr = new TestSite(drNamespace, "b");
@@ -163,26 +163,13 @@ export class Sites {
     return new Date(startMs + this.#ms).toISOString();
   }
 
-  /** Gives every part a version that knows spec.pair. */
-  upgrade(): this {
-    this.#version = "0.12.0";
-    const labels = { "app.kubernetes.io/version": this.#version };
-    const spec = { containers: [{ name: "quoin", image: `quoin:${this.#version}` }] };
-    for (const site of [this.shop, this.dr]) {
-      site.edit("Deployment", "operator", { metadata: { labels } });
-      site.put(object("Pod", "seed", { spec, status: { phase: "Running" } }));
-    }
-    this.shop.setStatus({ members: [{ name: "m", version: this.#version }] });
-    return this;
-  }
-
   /** Lets the operator work until nothing is left. */
   settle(): void {
     for (let i = 0; i < 20; i++) this.#tick();
   }
 
   serve(site: TestSite): void {
-    const members = [{ name: "m", version: this.#version }];
+    const members = [{ name: "m", version: quoinVersion }];
     site.setStatus({
       clusterID: `${this.#ms + 1}`,
       clusterToken: `t${this.#ms}`,

@@ -10,6 +10,7 @@ import { until } from "../../../rigs/until.ts";
 import { encodeJson } from "../../../src/backup/archive/history-record.ts";
 import { claimHandover, readArchive } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
+import { failureOf } from "../../../src/operator/types/index.ts";
 import { startCluster } from "../archive/archiver-rig.ts";
 import type { RunningJob } from "../backup/backup-rig.ts";
 import { assertClosed, here, keysOf, killAt, lose, Pair, reportOf, there } from "./pair-rig.ts";
@@ -185,6 +186,7 @@ test("the takeover of a release without claims counts as an epoch", {
   await using pair = new Pair(await startCluster(1));
   await pair.claim(here, "first", "--revision=1");
   pair.entry = releasedEntry(pair.cluster.folder, commitOf["0.12"]);
+  assert.equal(failureOf({ report: await pair.claim(here, "old") })?.reason, "ImageTooOld");
   await pair.store(pair.first, "k1");
   await pair.store(await pair.switchOver(pair.first, "old"), "k2");
   pair.entry = undefined;

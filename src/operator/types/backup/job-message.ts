@@ -1,6 +1,8 @@
 /** Turns what a Job says into a message of the operator. */
 import type { BackupErrorCode } from "../../../backup/index.ts";
+import { upgradeImage } from "../cluster/old-image.ts";
 import { type Explanation, withLines } from "../conditions/message.ts";
+import { advise } from "../conditions/remedy.ts";
 import { inResourceTerms } from "./archive.ts";
 
 const summaries: Readonly<Record<BackupErrorCode, string>> = {
@@ -38,6 +40,10 @@ export function failureMessage(report: {
   readonly message: string;
 }): Explanation {
   const { reason = "", message } = report;
+  if (reason === "ImageTooOld") {
+    const upgrade = advise`To go on, ${upgradeImage}`;
+    return withLines("the Job's image is too old", `It said: ${message}`, upgrade);
+  }
   const summary = Object.hasOwn(summaries, reason)
     ? summaries[reason as BackupErrorCode]
     : "the Job has failed";

@@ -9,6 +9,8 @@ export type RepairName =
   | "FixJob"
   /** Correct the last change of the spec, or take it back. Only the user knows the earlier spec. */
   | "CorrectSpec"
+  /** Name a supported release in the spec. Only the user knows where its image is. */
+  | "UpgradeImage"
   | "DeleteStatefulSet"
   /** Delete the seed's volume and its StatefulSet. */
   | "DeleteSeed"

@@ -837,10 +837,7 @@ export interface EtcdClusterStatus {
   readonly version?: string;
   /** The image that applies while the spec names none. Latched at creation. */
   readonly image?: string;
-  /**
-   * The image that members are being upgraded to, because a switch of TLS needs it. It replaces
-   * `image` once the members run it.
-   */
+  /** Unused. Earlier operators have set it. */
   readonly upgradeImage?: string;
   /**
    * Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they

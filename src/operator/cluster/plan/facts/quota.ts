@@ -98,17 +98,11 @@ function quotaField(cluster: EtcdCluster): string {
   return follows ? "spec.storage.size" : "spec.etcdOptions.quotaBackendBytes";
 }
 
-function roomAdvice({ cluster, voters }: Facts): MessageLine[] {
+function roomAdvice({ cluster }: Facts): MessageLine[] {
   const raise = cluster.spec.storage.maxSize
     ? "raise spec.storage.maxSize if the volumes have reached it"
     : `raise the quota by ${quotaField(cluster)}`;
   const toRaise = advise`To keep all data, ${raise}`;
-  if (voters.some(({ probe }) => probe && probe.quotaCompactedRevision === undefined))
-    return [
-      "spec.etcdOptions.quotaCompaction needs Quoin 0.3 or later in spec.version",
-      toRaise,
-      advise`Or run etcdctl compact if old history takes the space`,
-    ];
   if (compactsForQuota(cluster))
     return [
       "History is compacted once it is a minute old",
