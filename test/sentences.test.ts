@@ -68,20 +68,7 @@ const readersOfOthers: Record<string, readonly string[]> = {
 
 /** Files that still have a pattern over our own sentences. Add none. */
 const notDoneYet: readonly string[] = [
-  "backup/encryption/keyring.ts",
-  "backup/features.ts",
-  "backup/flags/parse.ts",
-  "backup/terminal.ts",
-  "operator/backup/plan/backup.ts",
-  "operator/cluster/observe/recovery/standby.ts",
   "operator/cluster/observe/workloads/reduce.ts",
-  "operator/cluster/plan/facts/degraded.ts",
-  "operator/cluster/plan/facts/phases.ts",
-  "operator/cluster/plan/seed/look-up.ts",
-  "operator/cluster/plan/status/no-progress.ts",
-  "operator/restore/plan/plan.ts",
-  "operator/types/backup/archive.ts",
-  "operator/types/conditions/remedy.ts",
   "plugin/promote.ts",
 ];
 

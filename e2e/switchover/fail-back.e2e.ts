@@ -94,7 +94,7 @@ test(
     await dr.statusReaches("a live source", ({ standby }) => standby?.source === "Live");
     await write(shop, () => createNamespace(shop.namespace));
     const begun = performance.now();
-    assert.match(await plugin(dr, "promote", dr.name, "--wait"), /Promoted: .*No EtcdBackupSched/);
+    assert.match(await plugin(dr, "promote", dr.name, "--wait"), /Promoted: .*No EtcdBackupSched/s);
     t.diagnostic(`promoted after ${secondsSince(begun)}`);
     await dr.settled(1);
     await assertHasAll(dr);

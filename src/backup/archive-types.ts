@@ -4,6 +4,7 @@
  */
 
 /** The state that a restore asks for. With none of the first three, it is the newest archived one. */
+import type { Span } from "./wording.ts";
 export interface ArchiveTarget {
   readonly targetTime?: string;
   readonly targetRevision?: number;
@@ -95,6 +96,8 @@ export interface ArchiverStatus {
    * The log is still archived.
    */
   readonly upkeepProblem?: string;
+  /** `upkeepProblem` as data, if it has an option. */
+  readonly upkeepFacts?: readonly Span[];
   readonly successor?: Successor;
   /** The newest epoch of the cluster's pair. Absent outside a pair, and while the storage fails. */
   readonly turn?: NewestEpoch;

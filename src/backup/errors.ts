@@ -3,6 +3,9 @@
  * Terms: src/backup/DESIGN.md#terms
  */
 
+import { messageOf } from "../lib/caught.ts";
+import { type JobText, joined, listCommand, say, variant } from "./wording.ts";
+
 export type BackupErrorCode =
   /** A flag or an environment variable is invalid. */
   | "InvalidConfig"
@@ -52,11 +55,27 @@ export class BackupError extends Error {
   readonly code: BackupErrorCode;
   /** Whether trying again may help. */
   readonly transient: boolean;
+  /** The message, with its options and choices. Build on this, or the operator shows flags. */
+  text: JobText;
+  /** What went wrong, without what follows from it. For a caller that goes on all the same. */
+  readonly summary: string;
 
-  constructor(code: BackupErrorCode, message: string, { transient = false } = {}) {
-    super(message);
+  constructor(
+    code: BackupErrorCode,
+    text: JobText,
+    { transient = false, summary = String(text) } = {},
+  ) {
+    super(String(text));
+    this.text = text;
+    this.summary = summary;
     this.code = code;
     this.transient = transient;
+  }
+
+  /** Adds a fact to the message. */
+  add(sentence: string): void {
+    this.text = joined([this.text, sentence]);
+    this.message = String(this.text);
   }
 }
 
@@ -74,6 +93,9 @@ export class WrongContent extends BackupError {
 export const isOf = (error: unknown, codes: readonly BackupErrorCode[]): error is BackupError =>
   error instanceof BackupError && codes.includes(error.code);
 
+export const summaryOf = (error: unknown): string =>
+  error instanceof BackupError ? error.summary : messageOf(error);
+
 /** Whether the error means that the storage is full. */
 export const isFull = (error: unknown): boolean => isOf(error, ["DestinationFull"]);
 
@@ -89,8 +111,7 @@ export const alreadyExists = (key: string): BackupError =>
 export const artifactMissing = (key: string, uri: string): BackupError =>
   new BackupError(
     "ArtifactMissing",
-    `There is no ${key} in ${uri}. Nothing was changed; check that the destination and the key are right. ` +
-      "`quoin backup list` shows the keys.",
+    say`There is no ${key} in ${uri}. Nothing was changed; check that the destination and the key are right. ${listCommand} shows the keys.`,
   );
 
 /** An object that is larger than anything a backup writes under such a key. */
@@ -122,5 +143,8 @@ export const isDamage = (error: unknown): error is BackupError =>
 export const isRefusedListing = (error: unknown): error is BackupError =>
   isOf(error, ["AccessDenied", "InvalidConfig", "BucketMissing"]);
 
-export const targetUnavailable = (message: string): BackupError =>
-  new BackupError("TargetUnavailable", `${message} Nothing was restored.`);
+/** Ends a refusal. The operator says this in its own words, for the cluster or for the restore. */
+export const nothingRestored = variant(" Nothing was restored.");
+
+export const targetUnavailable = (text: JobText): BackupError =>
+  new BackupError("TargetUnavailable", say`${text}${nothingRestored}`);

@@ -3,7 +3,7 @@
 import { messageOf } from "../lib/caught.ts";
 import type { Logger } from "../ports/index.ts";
 import type { Keyring } from "./encryption/keyring.ts";
-import { stepInProgress, stepStarted } from "./progress.ts";
+import { stepFailed, stepInProgress, stepStarted } from "./progress.ts";
 import type { Destination, JobReport } from "./types.ts";
 
 export interface Job {
@@ -51,7 +51,7 @@ export class Steps {
       return result;
     } catch (error) {
       const problem = messageOf(error);
-      this.#logger.warn("step failed", { step, seconds: this.#add(step, begunMs), problem });
+      this.#logger.warn(stepFailed, { step, seconds: this.#add(step, begunMs), problem });
       throw error;
     }
   }

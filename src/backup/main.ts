@@ -21,7 +21,13 @@ import { invalid, refusePrivateKeys } from "./flags/values.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
 import { formatListing } from "./look-up/list-result.ts";
-import { encodeReport, failureReport, warningField } from "./report.ts";
+import {
+  encodeReport,
+  encodeWithFacts,
+  failureReport,
+  reportedWarning,
+  warningField,
+} from "./report.ts";
 import { localMachine, runJob } from "./run.ts";
 import { variablesOfCopy } from "./storage/copy-variables.ts";
 import { openDestination, urlForms } from "./storage/destination.ts";
@@ -107,7 +113,7 @@ class Session {
   constructor(name: BackupCommandName | undefined, format: string, env: NodeJS.ProcessEnv) {
     const isWatched = process.stdout.isTTY && process.stderr.isTTY;
     const isText = format === "text" || (isWatched && format !== "json");
-    const terminal = isText ? new Terminal(processOutput) : undefined;
+    const terminal = isText ? new Terminal(processOutput, name) : undefined;
     // These two run for days, so a person wants their log.
     const isConsole =
       name === "archive" ? isText || process.stderr.isTTY : name === "standby" && isText;
@@ -127,18 +133,18 @@ class Session {
 
   /** Returns the exit code. `listing` is printed in place of the report. */
   finish(report: JobReport, listing?: string, hint?: string): number {
-    const text = encodeReport({ ...report, ...warningField([report.warning, ...this.#warnings]) });
+    const whole = { ...report, ...warningField([reportedWarning(report), ...this.#warnings]) };
     let code = exitCodeOf(report);
     try {
       if (this.#terminal) this.#terminal.result(report, listing, hint);
-      else processOutput.text(listing ?? `${text}\n`);
+      else processOutput.text(listing ?? `${encodeReport(whole)}\n`);
     } catch (error) {
       // Only the output is lost. The report stays true, and the operator reads the termination log.
       if (!(error instanceof CommandError)) throw error;
       processOutput.error(`Error: ${error.message}\n`);
       code ||= error.code;
     }
-    writeTermination(text, this.#env, this.logger);
+    writeTermination(encodeWithFacts(whole), this.#env, this.logger);
     return code;
   }
 

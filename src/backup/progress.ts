@@ -2,6 +2,7 @@
 import { jsonFields } from "../lib/text/json-fields.ts";
 
 export const stepStarted = "step started";
+export const stepFailed = "step failed";
 export const stepInProgress = "step in progress";
 
 interface LoggedProgress {

@@ -15,6 +15,7 @@ import type { RestoreMachine } from "./restore/member.ts";
 import { openDestination } from "./storage/destination.ts";
 import type { Variables } from "./storage/kind.ts";
 import type { JobReport } from "./types.ts";
+import { listCommand, say } from "./wording.ts";
 
 /**
  * Each command is imported on demand. The archiver has no memory to spare for the server or RocksDB.
@@ -92,7 +93,7 @@ export async function runJob(
       const loss = await describeLossWithout(job.destination, key);
       const deleted = await deleteArtifact(job.destination, key, lineage, job.nowMs());
       if (!deleted && parseArtifactKey(key) === undefined) {
-        const text = `${uriOf(job.destination, key)} is no backup. Nothing was deleted; give the whole key that \`quoin backup list\` shows.`;
+        const text = say`${uriOf(job.destination, key)} is no backup. Nothing was deleted; give the whole key that ${listCommand} shows.`;
         throw new BackupError("ArtifactMissing", text);
       }
       return {

@@ -4,10 +4,11 @@
  */
 
 import { type Output, Progress } from "../cli/index.ts";
-import { messageOf } from "../lib/caught.ts";
 import { jsonFields } from "../lib/text/json-fields.ts";
 import { type HandoverStatus, handoverStatusMessage } from "./archive-types.ts";
-import { stepInProgress, stepStarted } from "./progress.ts";
+import { summaryOf } from "./errors.ts";
+import { stepFailed, stepInProgress, stepStarted } from "./progress.ts";
+import { retentionWarning } from "./report.ts";
 import { retries } from "./storage/remote/retry.ts";
 import type { JobReport } from "./types.ts";
 
@@ -47,15 +48,17 @@ const plain = (text: string): string => text.replace(/\p{Cc}/gu, " ");
 export class Terminal {
   readonly #out: Output;
   readonly #progress: Progress;
+  readonly #command: string | undefined;
   #handoverProblem: string | undefined;
 
-  constructor(out: Output) {
+  constructor(out: Output, command: string | undefined) {
+    this.#command = command;
     this.#out = out;
     this.#progress = new Progress(out);
     let lastCause: string | undefined;
     retries.subscribe((error) => {
-      const [cause] = messageOf(error).split(". ", 1);
-      if (cause !== lastCause) this.#warn(`${cause}. Trying again.`);
+      const cause = summaryOf(error);
+      if (cause !== lastCause) this.#warn(`${cause} Trying again.`);
       lastCause = cause;
     });
   }
@@ -78,7 +81,7 @@ export class Terminal {
       this.#progress.count(what, done, things, total || undefined);
     else if (msg === stepInProgress) this.#progress.show(what, done, total);
     else if (msg === handoverStatusMessage) this.#showHandover(fields["status"] as HandoverStatus);
-    else if (level === "warn" && msg !== "step failed") {
+    else if (level === "warn" && msg !== stepFailed) {
       const texts = Object.values(fields).filter((it) => typeof it === "string");
       this.#warn([msg, fields["problem"] ?? texts].flat().join(": "));
     }
@@ -101,12 +104,16 @@ export class Terminal {
       this.#out.error(`Error: ${plain(message)}\n${hint === undefined ? "" : `${hint}\n`}`);
       return;
     }
+    // The message has the URI and the warning, except in these cases.
+    const lacksUri = this.#command === "save" || restored?.found;
+    const ofRetention = this.#command === "copy" && retentionWarning(pruned);
+    const untold = restored?.found ? warning : ofRetention;
     const lines = [
       message,
-      uri && !message.includes(uri) && `The backup is ${uri}`,
+      lacksUri && uri && `The backup is ${uri}`,
       pruned &&
         `Retention deleted ${pruned.deleted} and keeps ${pruned.kept}. It leaves alone the backups of other schedules, and those without one.`,
-      warning && !message.includes(warning) && `Warning: ${warning}`,
+      untold && `Warning: ${untold}`,
       restored &&
         "Start `quoin server` with this --data-dir, and with the member's name and URLs. The original etcd cannot open the folder.",
     ];

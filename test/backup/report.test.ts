@@ -1,7 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BackupError, type JobReport, parseJobReport } from "../../src/backup/index.ts";
-import { encodeReport, failureReport, reportBytesMax } from "../../src/backup/report.ts";
+import {
+  encodeReport,
+  encodeWithFacts,
+  failureReport,
+  messageField,
+  reportBytesMax,
+  reportedMessage,
+  warningField,
+} from "../../src/backup/report.ts";
+import {
+  type Choice,
+  joined,
+  option,
+  parseWording,
+  say,
+  Wording,
+  wordingOf,
+} from "../../src/backup/wording.ts";
 import { quoinVersion } from "../../src/lib/version.ts";
 import { madeManifest } from "./made-manifest.ts";
 
@@ -43,4 +60,65 @@ test("a report that is too long keeps the sizes of its backup", () => {
   const text = encodeReport({ ...report("x".repeat(reportBytesMax)), manifest });
   assert.ok(Buffer.byteLength(text) <= reportBytesMax);
   assert.deepEqual(parseJobReport(text)?.manifest?.origin, sizes);
+});
+
+const choice = (value: string, loses?: string): Choice => ({
+  text: [`For ${"ü".repeat(200)}`],
+  set: { option: "history", value },
+  ...(loses && { loses }),
+});
+
+test("a report that must shrink keeps each choice whole, and the safe ones longest", () => {
+  const choices = [choice("x", "all"), choice("a"), choice("y", "some"), choice("b")];
+  const safeFirst = [choices[1], choices[3], choices[0], choices[2]];
+  const counts = new Set<number>();
+  for (let taken = 0; taken < reportBytesMax; taken += 97) {
+    const facts = [{ option: "key", value: "k" }, '😀"'.repeat(taken), { option: "cluster" }];
+    // The URI is never cut, so it leaves ever less room.
+    const sent = {
+      ...report(""),
+      ...messageField(new Wording(facts, choices)),
+      uri: "u".repeat(taken),
+    };
+    if (Buffer.byteLength(encodeReport(sent)) > reportBytesMax) break;
+    const text = encodeWithFacts(sent);
+    assert.ok(Buffer.byteLength(text) <= reportBytesMax, `${Buffer.byteLength(text)} bytes`);
+    const back = parseJobReport(text) ?? assert.fail(text);
+    const kept = wordingOf(reportedMessage(back)).choices;
+    assert.deepEqual(kept, safeFirst.slice(0, kept.length));
+    counts.add(kept.length);
+    if (back.message.includes("--history=x")) assert.match(back.message, /=b.*loss of all/);
+  }
+  assert.deepEqual([...counts].sort(), [0, 1, 2, 3, 4]);
+});
+
+test("the facts cost no part of the manifest, and stdout has none of them", () => {
+  const ancestors = Array.from({ length: 16 }, (_, at) => `${at}`.padEnd(60, "a"));
+  const warning = joined(ancestors.map((it) => say`Or ${option("lineage", it)}.`));
+  const sent = {
+    ...report(""),
+    ...messageField(warning),
+    ...warningField([warning]),
+    manifest: { ...madeManifest(0), ancestors },
+  };
+  const [plain, whole] = [encodeReport(sent), encodeWithFacts(sent)].map(parseJobReport);
+  assert.deepEqual([plain?.facts, plain?.warningFacts], [undefined, undefined]);
+  assert.deepEqual(whole?.manifest, plain?.manifest);
+  assert.deepEqual(whole?.warningFacts?.[1], { option: "lineage", value: ancestors[0] });
+});
+
+test("parseWording() bounds what a pod has sent, and refuses all of it for one malformed choice", () => {
+  const many = [choice("x", "all"), ...Array.from({ length: 50 }, (_, at) => choice(`${at}`))];
+  const parsed = parseWording(Array(10_000).fill("a"), many) ?? assert.fail();
+  assert.deepEqual(parsed.choices, many.slice(1, 9));
+  assert.ok(parsed.facts.join("").length < 4100);
+  for (const bad of [
+    null,
+    { text: "a" },
+    { ...choice("a"), loses: true },
+    { text: [], loses: "all" },
+    { text: [], set: { option: "key" } },
+    choice("a".repeat(2000)),
+  ])
+    assert.equal(parseWording([], [choice("x", "all"), bad]), undefined, JSON.stringify(bad));
 });

@@ -6,6 +6,7 @@
 import type { Logger } from "../../ports/index.ts";
 import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
 import { sleepUnlessAborted } from "../wake.ts";
+import { cutSpans, joined, spansOf, Wording } from "../wording.ts";
 import type { LogReader } from "./log-reader.ts";
 import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
@@ -75,7 +76,7 @@ export function statusOf(
         upkeep.problem,
         upkeep.coldWarning,
       ];
-  const upkeepProblem = problems.filter(Boolean).join(" ");
+  const upkeepProblem = joined(problems);
   const end = restorableEnd(reader, upkeep);
   const { firstRestorableTime, gaps: stored = [], proven, proofProblem } = upkeep.timeLine ?? {};
   const gaps = upkeep.lost ? [upkeep.lost, ...stored] : stored;
@@ -95,7 +96,10 @@ export function statusOf(
     ...(unproven && { unproven }),
     ...(successor && !reader.isHandedOver && { successor }),
     ...(turn && { turn }),
-    ...(upkeepProblem && { upkeepProblem: upkeepProblem.slice(0, problemLengthMax) }),
+    ...(upkeepProblem && { upkeepProblem: String(upkeepProblem).slice(0, problemLengthMax) }),
+    ...(upkeepProblem instanceof Wording && {
+      upkeepFacts: cutSpans(spansOf(upkeepProblem), problemLengthMax),
+    }),
   };
 }
 

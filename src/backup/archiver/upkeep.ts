@@ -37,6 +37,7 @@ import { archivePrefix } from "../object-keys.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
 import { Wake } from "../wake.ts";
+import type { JobText } from "../wording.ts";
 import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectDivergedBases } from "./checks.ts";
 import { forbidsPlainLog, newestOwn } from "./histories.ts";
@@ -83,7 +84,7 @@ export class Upkeep implements UpkeepRequests {
    * Set while a restore that is given only the storage and the name would not give this cluster's
    * newest state.
    */
-  restoreWarning: string | undefined;
+  restoreWarning: JobText | undefined;
   /** Set while the record of one of this cluster's histories is in a cold tier. */
   coldWarning: string | undefined;
   /** The times that the storage could restore before it lost a whole history, as when it was emptied. */

@@ -18,6 +18,7 @@ import {
   type Tip,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
+import type { JobText } from "../wording.ts";
 import { endOfLog, unreachedLogs } from "./log-end.ts";
 import type { ArchivedState } from "./resolved.ts";
 import { aboutRivals, assertAloneAt } from "./rivals.ts";
@@ -32,7 +33,7 @@ export interface ChosenState extends ArchivedState {
   /** Set if no log is newer than this backup. */
   readonly backup?: Manifest;
   /** Information for the report. Unlike `warnings`, it needs no action. */
-  readonly remarks: readonly string[];
+  readonly remarks: readonly JobText[];
 }
 
 /** The history or the backup whose data the restore gives. */

@@ -18,20 +18,21 @@ import {
   liveLogs,
   seemsEmptied,
 } from "../graph/index.ts";
+import { type JobText, option, say } from "../wording.ts";
 import { choiceOfStretch, type ResolvedTarget, resolvedIn } from "./resolved.ts";
 import { revisionsOf } from "./time-line.ts";
 
 /** A warning about one history. */
 export interface LogNotice {
   readonly history: ArchivedHistory;
-  readonly text: string;
+  readonly text: JobText;
 }
 
 const lastStretch = ({ stretches }: ArchivedHistory): ArchiveStretch =>
   stretches.at(-1) as ArchiveStretch;
 
 /** The history must have a stretch. */
-export const choiceOfLog = (history: ArchivedHistory): string =>
+export const choiceOfLog = (history: ArchivedHistory): JobText =>
   choiceOfStretch(lastStretch(history), history);
 
 /** `head` must have a stretch. Throws BackupError if newer log is broken. */
@@ -45,7 +46,7 @@ export function endOfLog(
     isSameLog(history, head) ? endOf(history).last > run.last : isAfter(history, head),
   );
   const advice = newer.every((it) => areConcurrent(it, head) && !isSameLog(it, head))
-    ? `Another history went on beside it: ${choiceOfLog(head)}. Choose that one if your clients used it.`
+    ? say`Another history went on beside it: ${choiceOfLog(head)}. Choose that one if your clients used it.`
     : `The last time that can be restored is ${utcText(toMs)}. Give it as the target time to accept that loss.`;
   return {
     resolved: resolvedIn(head, bases, point, run.last),
@@ -81,7 +82,7 @@ const isAfter = (history: ArchivedHistory, head: ArchivedHistory): boolean =>
  * bases, so that the user decides about the loss. Log that has never had a base only gives a
  * warning.
  */
-function unreached(history: ArchivedHistory, advice: string): LogNotice[] {
+function unreached(history: ArchivedHistory, advice: JobText): LogNotice[] {
   const { id, bases, hasDamagedBase, runs, damagedSegments, stretches } = history;
   if (history.contradiction !== undefined) throw contradiction(history.contradiction, id);
   const { last, endMs } = endOf(history);
@@ -94,8 +95,7 @@ function unreached(history: ArchivedHistory, advice: string): LogNotice[] {
     bases.some(({ index }) => index < (runs[0]?.after ?? 0));
   if (!isBroken) return [{ history, text: `${what}, but no base. Its writes cannot be restored.` }];
   throw targetUnavailable(
-    `${what}, but a segment or a base before it is missing or damaged. ${advice} ` +
-      "If the storage keeps deleted objects, you can undelete them instead.",
+    say`${what}, but a segment or a base before it is missing or damaged. ${advice} If the storage keeps deleted objects, you can undelete them instead.`,
   );
 }
 
@@ -110,13 +110,13 @@ function aboutReplacedLog(
   const [, now] = revisionsOf(lastStretch(head));
   const [, before] = revisionsOf(lastStretch(history));
   const time = new Date(lastStretch(history).toMs).toISOString();
-  const advice = `To get the earlier data, choose --history=${history.id}, or restore to the time ${time}.`;
+  const advice = say`To get the earlier data, choose ${option("history", history.id)}, or restore to the time ${time}.`;
   // A cluster that was recreated without its data is the newest state, but seldom the wanted one.
   if (now < before || seemsEmptied(head, history, comparedHistories)) {
-    const text = `The cluster's data was replaced: it had revision ${before}, and now has ${now}. ${advice}`;
+    const text = say`The cluster's data was replaced: it had revision ${before}, and now has ${now}. ${advice}`;
     return [{ history, text }];
   }
   if (growthSince(history, head) !== "Late") return [];
-  const text = `The replaced cluster's last writes, up to revision ${before}, were stored late. ${advice}`;
+  const text = say`The replaced cluster's last writes, up to revision ${before}, were stored late. ${advice}`;
   return [{ history, text }];
 }

@@ -21,13 +21,14 @@ import {
   unprunedBy,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, joined, option, say } from "../wording.ts";
 import { howToDelete, type StorageAfterWrite } from "./advice.ts";
 import { choiceOf, choiceOfLine } from "./sentences.ts";
 
 export interface OtherLines {
-  readonly warning?: string;
+  readonly warning?: JobText;
   /** Information that needs no action. */
-  readonly remark?: string;
+  readonly remark?: JobText;
 }
 
 /** `backup` is the one that has just been stored. */
@@ -41,14 +42,15 @@ export function aboutOtherLines(written: StorageAfterWrite, backup: Manifest): O
   const hasEdge = (kind: Edge["kind"]): boolean => sourcesOf(graph, own, kind).length > 0;
   const hasReplaced = own.record?.replaces !== undefined || hasEdge("replaced");
   if (graph.lines.length === 1 || hasReplaced) return { remark: kept };
-  if (hasInferredParent(graph, own)) return { remark: `${afterGuess} ${kept}` };
+  if (hasInferredParent(graph, own)) return { remark: say`${afterGuess} ${kept}` };
   if (own.record?.parent !== undefined || hasEdge("restored"))
-    return { remark: `${besideParent} ${kept}` };
+    return { remark: say`${besideParent} ${kept}` };
   return {
-    warning:
-      "This cluster lacks the data that was saved before, as after an emptied disk or a rolled-back data directory. " +
-      "A restore now takes this cluster's data. If that is a mistake, bring the earlier data back, and delete this cluster's backups. " +
+    warning: joined([
+      "This cluster lacks the data that was saved before, as after an emptied disk or a rolled-back data directory.",
+      "A restore now takes this cluster's data. If that is a mistake, bring the earlier data back, and delete this cluster's backups.",
       kept,
+    ]),
   };
 }
 
@@ -64,7 +66,7 @@ function aboutUnpruned(written: StorageAfterWrite, backup: Manifest): OtherLines
       ? choiceOf(backups.at(-1) as Manifest)
       : choiceOfLine(graph, line);
   return {
-    remark: `Retention leaves the other backups of this name until you delete them: ${newest}. ${howToDelete(written, line, backups)}`,
+    remark: say`Retention leaves the other backups of this name until you delete them: ${newest ?? ""}. ${howToDelete(written, line, backups)}`,
   };
 }
 
@@ -79,11 +81,13 @@ function aboutOtherName(graph: Graph, own: Line): OtherLines {
   const [alias] = aliasesOf(graph, own);
   if (alias !== undefined && onlyLookAlike(graph, own, alias)) {
     return {
-      remark: `The backups under --cluster=${nameOf(alias)} have the same cluster ID and addresses. They may be this cluster's, or another's with equal settings.`,
+      remark: say`The backups under ${option("cluster", nameOf(alias))} have the same cluster ID and addresses. They may be this cluster's, or another's with equal settings.`,
     };
   }
   if (alias !== undefined)
-    return { remark: `This cluster also has backups here under --cluster=${nameOf(alias)}.` };
+    return {
+      remark: say`This cluster also has backups here under ${option("cluster", nameOf(alias))}.`,
+    };
   const parent = parentElsewhere(graph, own);
   if (parent === undefined) return {};
   return {

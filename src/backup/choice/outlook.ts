@@ -22,6 +22,7 @@ import {
   type StoredState,
 } from "../graph/index.ts";
 import type { JobReport, Manifest } from "../types.ts";
+import { type JobText, joined, option, say, spansOf, variant, Wording } from "../wording.ts";
 import { howToDelete, type StorageAfterWrite } from "./advice.ts";
 import { choose, stateOf } from "./choose.ts";
 import { aboutOtherLines, type OtherLines } from "./other-lines.ts";
@@ -34,7 +35,7 @@ export interface Outlook extends OtherLines {
   readonly verdict: NonNullable<JobReport["outlook"]>;
 }
 
-const problem = (warning: string): Outlook => ({ verdict: "Other", warning });
+const problem = (warning: JobText): Outlook => ({ verdict: "Other", warning });
 
 /** `newest` is the writer's newest state. Without it, only a refusal to choose is a problem. */
 export function outlookOf(written: StorageAfterWrite, newest: StoredState | undefined): Outlook {
@@ -47,7 +48,7 @@ export function outlookOf(written: StorageAfterWrite, newest: StoredState | unde
   } catch (error) {
     if (error instanceof SeveralClusters) return problem(aboutRefusal(written, error, newest));
     if (!(error instanceof BackupError)) throw error;
-    const result = `A restore would now fail with this message: "${error.message}"`;
+    const result = say`A restore would now fail with this message: "${new Wording(spansOf(error.text))}"`;
     if (newest !== undefined) return aboutUnverified(written, newest, result) ?? problem(result);
   }
   if (newest === undefined) return { verdict: "Newest" };
@@ -101,14 +102,14 @@ function aboutRefusal(
   written: StorageAfterWrite,
   { candidates, lines }: SeveralClusters,
   newest: StoredState | undefined,
-): string {
+): JobText {
   const own = newest && lineOf(written.graph, newest);
   const other = lines.findLast((it) => own !== undefined && it !== own && it.backups.length > 0);
-  return (
-    `A restore would now refuse to choose. ${candidates} ` +
-    "If this cluster started empty by mistake, restore the earlier data. Otherwise give each cluster a name or a prefix of its own." +
-    (other === undefined ? "" : ` ${howToDelete(written, other, other.backups)}`)
-  );
+  return joined([
+    say`A restore would now refuse to choose. ${candidates}`,
+    "If this cluster started empty by mistake, restore the earlier data. Otherwise give each cluster a name or a prefix of its own.",
+    other && howToDelete(written, other, other.backups),
+  ]);
 }
 
 function aboutOlder(
@@ -120,18 +121,18 @@ function aboutOlder(
   const result =
     chosen === undefined
       ? "A restore would now refuse, because it finds no verified backup."
-      : `A restore would now leave out this cluster's newest state, and take another: ${choiceOf(chosen)}.`;
+      : say`A restore would now leave out this cluster's newest state, and take another: ${choiceOf(chosen)}.`;
   const unverified = aboutUnverified(written, newest, result);
   if (unverified !== undefined) return unverified;
   if (isBackup(newest) && newest.possiblyStale)
-    return problem(`${result} Take another backup when the cluster has a quorum.`);
+    return problem(say`${result} Take another backup when the cluster has a quorum.`);
   const other = chosen && lineOf(graph, chosen);
   const own = lineOf(graph, newest);
   const isOwnOrDescendant = other === own || restoresOf(graph, own).some((it) => it === other);
   if (other === undefined || isOwnOrDescendant || other.backups.length === 0)
     return problem(result);
   return problem(
-    `${result} If that cluster is gone, delete its backups. ${howToDelete(written, other, other.backups)}`,
+    say`${result} If that cluster is gone, delete its backups. ${howToDelete(written, other, other.backups)}`,
   );
 }
 
@@ -143,7 +144,7 @@ function aboutOlder(
 function aboutUnverified(
   written: StorageAfterWrite,
   newest: StoredState,
-  result: string,
+  result: JobText,
 ): Outlook | undefined {
   const { graph, uri } = written;
   if (!isBackup(newest) || graph.verified.has(newest)) return undefined;
@@ -151,11 +152,11 @@ function aboutUnverified(
   const { warning } = outlookOf({ ...written, graph: { ...graph, verified } }, newest);
   if (warning !== undefined)
     return problem(
-      `The newest backup is not verified. If it were, there would be this warning: ${warning}`,
+      say`The newest backup is not verified. If it were, there would be this warning: ${warning}`,
     );
   const command = `quoin backup verify ${shellWord(uri)} --key=${newest.key}`;
-  const advice = `The newest backup is not verified. Run \`${command}\`, or save with --verify=Checksum.`;
-  return { verdict: "Unverified", warning: `${result} ${advice}` };
+  const advice = say`The newest backup is not verified. Run \`${command}\`, or ${variant("save with --verify=Checksum", "set spec.verify to Checksum")}.`;
+  return { verdict: "Unverified", warning: say`${result} ${advice}` };
 }
 
 /**
@@ -173,7 +174,6 @@ function aboutAliases(
   );
   if (other === undefined) return undefined;
   return problem(
-    `This cluster's log is archived under --cluster=${nameOf(other)}, so a restore of ${nameOf(own)} leaves it out. ` +
-      "Give save and archive the same --cluster.",
+    say`This cluster's log is archived under ${option("cluster", nameOf(other))}, so a restore of ${nameOf(own)} leaves it out.${variant(" Give save and archive the same --cluster.")}`,
   );
 }

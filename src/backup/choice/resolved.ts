@@ -8,9 +8,10 @@ import { utcText } from "../../lib/text/moment.ts";
 import { mayBeLater } from "../archive/base-check.ts";
 import type { ArchiveBase, ArchivedHistory, ArchiveStretch } from "../archive/index.ts";
 import type { ArchivePoint } from "../archive-types.ts";
-import { BackupError } from "../errors.ts";
+import { BackupError, nothingRestored } from "../errors.ts";
 import type { Line } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, joined, option, say, withCandidates } from "../wording.ts";
 import { revisionsOf } from "./time-line.ts";
 
 export interface ResolvedTarget {
@@ -33,7 +34,7 @@ export interface ArchivedState {
   /** The histories that were candidates for `resolved`, including the chosen one. */
   readonly comparedHistories: readonly ArchivedHistory[];
   /** Why the result may not be the state that the user wants. The caller must report these. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly JobText[];
 }
 
 /** `serving` are the bases from which the point can be reached, oldest first. */
@@ -70,16 +71,16 @@ export const describeStretches = (stretches: readonly ArchiveStretch[]): string 
     .join(", ");
 
 /** One line of a refusal: the flag that chooses the stretch, and what it has. */
-export function choiceOfStretch(stretch: ArchiveStretch, { clusterID }: ArchivedHistory): string {
+export function choiceOfStretch(stretch: ArchiveStretch, { clusterID }: ArchivedHistory): JobText {
   const base = stretch.bases.at(-1)?.manifest;
   // A new cluster's first base is empty. "0 keys" would make the user pass over the writes in its log.
   const isOutgrown = base?.origin?.keys === 0 && stretch.run.revision > base.revision;
   const keys = isOutgrown ? "" : keysOf(base);
-  return `--history=${stretch.history} has cluster ${clusterID} with ${spanOf(stretch)}${keys && `${keys} in its last base`}`;
+  return say`${option("history", stretch.history)} has cluster ${clusterID} with ${spanOf(stretch)}${keys && `${keys} in its last base`}`;
 }
 
-export const choiceOfBackup = (backup: Manifest): string =>
-  `--key=${backup.key} has cluster ${backup.cluster.clusterID} with revision ${backup.revision} (${backup.startTime})${keysOf(backup)}`;
+export const choiceOfBackup = (backup: Manifest): JobText =>
+  say`${option("key", backup.key)} has cluster ${backup.cluster.clusterID} with revision ${backup.revision} (${backup.startTime})${keysOf(backup)}`;
 
 /** Ends the description of a backup. Empty if its manifest has no count. */
 export function keysOf(backup: Manifest | undefined): string {
@@ -87,20 +88,23 @@ export function keysOf(backup: Manifest | undefined): string {
   return keys === undefined ? "" : ` and ${keys} ${keys === 1 ? "key" : "keys"}`;
 }
 
+export const refusalToChoose = (cause: JobText, candidates: readonly JobText[]): JobText =>
+  withCandidates(
+    say`${cause}${nothingRestored} Choose the one that your clients used.`,
+    candidates,
+  );
+
 /** A refusal to choose. */
 export class SeveralClusters extends BackupError {
   /** A sentence with the cause, and the flag that chooses each candidate. */
-  readonly candidates: string;
+  readonly candidates: JobText;
   /** The candidates' lines, if the newest state was asked for. */
   readonly lines: readonly Line[];
 
-  constructor(what: string, choices: readonly string[], lines: readonly Line[] = []) {
-    const candidates = `${what}: ${choices.slice(-namedMax).join("; ")}.`;
-    super(
-      "AmbiguousSource",
-      `${candidates} Nothing was restored. Choose the one that your clients used.`,
-    );
-    this.candidates = candidates;
+  constructor(what: string, choices: readonly JobText[], lines: readonly Line[] = []) {
+    const named = choices.slice(-namedMax);
+    super("AmbiguousSource", refusalToChoose(`${what}.`, named));
+    this.candidates = say`${what}: ${joined(named, "; ")}.`;
     this.lines = lines;
   }
 }

@@ -15,6 +15,7 @@ import {
   rivalsOf,
   wasAliveAt,
 } from "../graph/index.ts";
+import { type JobText, option, say } from "../wording.ts";
 import { choiceOfLog } from "./log-end.ts";
 import { choiceOfBackup, type ResolvedTarget, SeveralClusters } from "./resolved.ts";
 import { choiceOfLine, describeChild, listed } from "./sentences.ts";
@@ -52,7 +53,7 @@ export function aboutRivals(
   graph: Graph,
   history: ArchivedHistory,
   lines: readonly Line[],
-): string[] {
+): JobText[] {
   const own = lineOf(graph, history);
   const rivals = rivalsOf(graph, own, lines).map(
     (it) => choiceOfLine(graph, it) ?? withoutBase(it.histories.at(-1) as ArchivedHistory),
@@ -64,7 +65,7 @@ export function aboutRivals(
   const others = [...rivals, ...diverged].reverse();
   if (others.length === 0) return [];
   return [
-    `This data is from history ${history.id}. Another cluster of this name may have been alive at that point, so check which one your clients used: ${listed(others)}.`,
+    say`This data is from history ${history.id}. Another cluster of this name may have been alive at that point, so check which one your clients used: ${listed(others)}.`,
   ];
 }
 
@@ -72,12 +73,12 @@ const withoutBase = (history: ArchivedHistory): string =>
   `history ${history.id} has cluster ${history.clusterID} until ${utcText(endOf(history).endMs)}, but no base`;
 
 /** Warns of the clusters of other names to which the clients may have moved before the point. */
-export function aboutChildrenAt(graph: Graph, resolved: ResolvedTarget): string[] {
+export function aboutChildrenAt(graph: Graph, resolved: ResolvedTarget): JobText[] {
   const children = childrenOf(graph, resolved.history)
     .filter(({ beginMs, hasOutlived }) => hasOutlived && beginMs <= timeMsOf(resolved))
-    .map((it) => `--cluster=${it.name} (${describeChild(it)})`);
+    .map((it) => say`${option("cluster", it.name)} (${describeChild(it)})`);
   if (children.length === 0) return [];
   return [
-    `A cluster that was made from this one may have been alive at that point, so check which one your clients used: ${listed(children)}.`,
+    say`A cluster that was made from this one may have been alive at that point, so check which one your clients used: ${listed(children)}.`,
   ];
 }

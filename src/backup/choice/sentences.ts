@@ -28,27 +28,30 @@ import {
 } from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, joined, option, say } from "../wording.ts";
 import { choiceOfLog, type LogNotice } from "./log-end.ts";
 import { choiceOfBackup, keysOf, SeveralClusters } from "./resolved.ts";
 
 /** A Job's report has 4 KiB. */
 const namedMax = 3;
 
-export const listed = (all: readonly string[]): string =>
-  all.slice(0, namedMax).join("; ") +
-  (all.length > namedMax ? `; and ${all.length - namedMax} more` : "");
+export const listed = (all: readonly JobText[]): JobText =>
+  joined(
+    [...all.slice(0, namedMax), all.length > namedMax && `and ${all.length - namedMax} more`],
+    "; ",
+  );
 
 /**
  * For a message: the flag that chooses this backup or history, with its cluster, revision and time.
  */
-export const choiceOf = (state: StoredState): string =>
+export const choiceOf = (state: StoredState): JobText =>
   isBackup(state) ? choiceOfBackup(state) : choiceOfLog(state);
 
 /**
  * Like `choiceOf`, for the line's newest backup or history. Undefined if the line has nothing to
  * restore.
  */
-export function choiceOfLine({ verified }: Graph, line: Line): string | undefined {
+export function choiceOfLine({ verified }: Graph, line: Line): JobText | undefined {
   const history = line.histories.findLast(({ stretches }) => stretches.length > 0);
   const backup = line.backups.findLast((it) => verified.has(it)) ?? line.backups.at(-1);
   const state = history && (backup?.revision ?? 0) <= endOf(history).revision ? history : backup;
@@ -61,11 +64,14 @@ export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
   const hasOwnLineage = (head: Tip): boolean =>
     !heads.some((it) => it !== head && areOneFamily(it.line, head.line));
   const choices = heads.map((head) => {
-    const byLineage = hasOwnLineage(head) ? `--lineage=${head.line.newest.lineage} or ` : "";
+    const byLineage = hasOwnLineage(head)
+      ? say`${option("lineage", head.line.newest.lineage)} or `
+      : "";
     const isAlone = !heads.some((it) => it !== head && it.line === head.line);
     // A line with one head is offered by its log, if that has all of its last backup. A log may
     // still grow.
-    return `${byLineage}${isAlone ? choiceOfLine(graph, head.line) : choiceOf(head.state)}`;
+    const ofLine = isAlone ? choiceOfLine(graph, head.line) : undefined;
+    return say`${byLineage}${ofLine ?? choiceOf(head.state)}`;
   });
   const what = heads.every(isApart)
     ? "Backups of unrelated clusters have this name, as after an emptied disk or beside a running copy"
@@ -86,27 +92,27 @@ export function aboutEarlier(
   { lines, lineage }: SelectedStates,
   { line: own, state }: Tip,
   notices: readonly LogNotice[],
-): { readonly warnings: string[]; readonly remarks: string[] } {
+): { readonly warnings: JobText[]; readonly remarks: JobText[] } {
   const named = notices.map(({ history }) => lineOf(graph, history));
   const earlier = lines.filter(
     (it) => it.since < own.since && !named.includes(it) && choiceOfLine(graph, it) !== undefined,
   );
-  const warnings: string[] = [];
-  const remarks: string[] = [];
+  const warnings: JobText[] = [];
+  const remarks: JobText[] = [];
   const replaced = sourcesOf(graph, own, "replaced").filter((it) => earlier.includes(it));
   const parent =
     sourcesOf(graph, own, "restored").find((it) => earlier.includes(it)) ?? replaced.at(-1);
   if (parent !== undefined) {
-    const choice = choiceOfLine(graph, parent);
+    const choice = choiceOfLine(graph, parent) ?? "";
     if (lineage !== undefined && !own.family.has(lineage)) {
       warnings.push(
-        `This is the data of the lineage ${own.newest.lineage}, which was restored in place of ${lineage}. For the data before that, choose: ${choice}.`,
+        say`This is the data of the lineage ${own.newest.lineage}, which was restored in place of ${lineage}. For the data before that, choose: ${choice}.`,
       );
     } else if (replaced.includes(parent)) {
-      remarks.push(`This cluster has replaced its parent: ${choice}.`);
+      remarks.push(say`This cluster has replaced its parent: ${choice}.`);
     } else {
       warnings.push(
-        `This is the data of a restored copy. If your clients used its parent, choose that: ${choice}.`,
+        say`This is the data of a restored copy. If your clients used its parent, choose that: ${choice}.`,
       );
     }
   }
@@ -117,7 +123,7 @@ export function aboutEarlier(
   if (others.length > 0) {
     const isEmpty = isBackup(state) && state.origin?.keys === 0;
     warnings.push(
-      `The cluster's data was replaced${isEmpty ? ", and this backup has no keys" : ""}. This name had other data before: ${listed(others)}.`,
+      say`The cluster's data was replaced${isEmpty ? ", and this backup has no keys" : ""}. This name had other data before: ${listed(others)}.`,
     );
   }
   return { warnings, remarks };
@@ -129,7 +135,7 @@ export function aboutNewer(
   selection: SelectedStates,
   head: Tip,
   comparedHistories: readonly ArchivedHistory[],
-): string[] {
+): JobText[] {
   const { backups, histories } = graph.own.contents;
   const { state } = head;
   const endMs = endMsOf(state);
@@ -145,12 +151,13 @@ export function aboutNewer(
       : "are incomplete, or have no readable manifest";
   const sentences = [...Map.groupBy(backups.filter(isNewer).reverse(), causeOf)].map(
     ([cause, some]) =>
-      `Newer backups that ${cause}: ${some.length}. Passed over: ${listed(some.map(({ key }) => key))}.`,
+      say`Newer backups that ${cause}: ${some.length}. Passed over: ${listed(some.map(({ key }) => key))}.`,
   );
   const logs = histories
     .filter((it) => !comparedHistories.includes(it) && endMsOf(it) > endMs)
-    .map((it) => `--history=${it.id} ends at ${utcText(endMsOf(it))}`);
-  if (logs.length > 0) sentences.push(`Newer log of another cluster or schedule: ${listed(logs)}.`);
+    .map((it) => say`${option("history", it.id)} ends at ${utcText(endMsOf(it))}`);
+  if (logs.length > 0)
+    sentences.push(say`Newer log of another cluster or schedule: ${listed(logs)}.`);
   return sentences;
 }
 

@@ -19,8 +19,9 @@ import {
 import { spanMsOf } from "../archive/merge.ts";
 import { contradiction } from "../archive/read.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
-import { BackupError, targetUnavailable } from "../errors.ts";
+import { BackupError, nothingRestored, targetUnavailable } from "../errors.ts";
 import { areConcurrent, isLater, isSameLog, shareRevisions } from "../graph/index.ts";
+import { option, say } from "../wording.ts";
 import {
   choiceOfStretch,
   describeStretches,
@@ -199,8 +200,7 @@ function atRevision(archiveContents: ArchiveContents, targetRevision: number): R
   if (!withRevision.every((it) => shareRevisions(historyOf(archiveContents, it), history))) {
     throw new BackupError(
       "AmbiguousSource",
-      `Revision ${targetRevision} is in several histories: ${describeStretches(withRevision)}. Nothing was restored. ` +
-        "Choose one with --history, or give a time.",
+      say`Revision ${targetRevision} is in several histories: ${describeStretches(withRevision)}.${nothingRestored} Choose one with ${option("history")}, or give a time.`,
     );
   }
   const { run, bases } = stretch;
@@ -215,7 +215,10 @@ function atRevision(archiveContents: ArchiveContents, targetRevision: number): R
 function atIndex(archiveContents: ArchiveContents, targetIndex: number): ResolvedTarget {
   const stretches = stretchesOf(archiveContents);
   if (archiveContents.histories.length > 1)
-    throw new BackupError("InvalidConfig", "--target-index needs --history. Nothing was restored.");
+    throw new BackupError(
+      "InvalidConfig",
+      say`${option("target-index")} needs ${option("history")}.${nothingRestored}`,
+    );
   for (const stretch of stretches) {
     const serving = stretch.bases.filter(({ index }) => index <= targetIndex);
     if (serving.length > 0 && targetIndex <= stretch.run.last)

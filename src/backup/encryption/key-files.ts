@@ -27,7 +27,9 @@ export interface AgeKeys {
 type GivenKey = readonly [key: string, where: string];
 
 const invalid = (what: string): BackupError =>
-  new BackupError("InvalidConfig", `${what}. Nothing was read or written.`);
+  new BackupError("InvalidConfig", `${what}. Nothing was read or written.`, {
+    summary: `${what}.`,
+  });
 
 /** Kinds of keys that age takes, and Quoin does not. A mistyped classic public key has 62 characters. */
 const otherKinds: readonly (readonly [RegExp, string])[] = [

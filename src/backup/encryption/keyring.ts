@@ -7,9 +7,10 @@ import { isDeepStrictEqual } from "node:util";
 import type { Recipient } from "age-encryption";
 import { messageOf } from "../../lib/caught.ts";
 import type { Logger } from "../../ports/index.ts";
-import { BackupError } from "../errors.ts";
+import { BackupError, summaryOf } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 import type { Manifest, PassedVerification } from "../types.ts";
+import { joined, say, variant } from "../wording.ts";
 import type { AgeKeys } from "./key-files.ts";
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -60,7 +61,7 @@ export class Keyring {
       this.#keys = await readKeys(this.#options);
       this.#problem = undefined;
     } catch (error) {
-      const why = messageOf(error).replace(" Nothing was read or written.", "");
+      const why = summaryOf(error);
       this.#problem = `${why} The earlier keys stay in use, but a restart would fail.`;
     }
     this.#logWarnings(logged);
@@ -81,8 +82,8 @@ export class Keyring {
   }
 
   #logWarnings(logged: readonly string[]): void {
-    for (const problem of this.warnings) {
-      if (!logged.includes(problem)) this.#logger?.warn("check the keys", { problem });
+    for (const sentence of this.warnings) {
+      if (!logged.includes(sentence)) this.#logger?.warn("check the keys", { problem: sentence });
     }
   }
 
@@ -170,11 +171,11 @@ export class Keyring {
         : `the given private keys are those of ${this.#names.join(", ")}`;
     return new BackupError(
       "KeyMissing",
-      `${key} is encrypted for ${whom}, and ${given}. Nothing was changed. Add a recipient's private key ` +
-        [
-          "to --identity-file, or on Kubernetes to the Secret of encryption.identitySecretRef.",
-          ...this.firstWarnings,
-        ].join(" "),
+      joined([
+        `${key} is encrypted for ${whom}, and ${given}. Nothing was changed.`,
+        say`Add a recipient's private key to ${variant("--identity-file, or on Kubernetes to ")}the Secret of encryption.identitySecretRef.`,
+        ...this.firstWarnings,
+      ]),
     );
   }
 }

@@ -2,13 +2,14 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Invocation } from "../../cli/index.ts";
-import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/text/quoted.ts";
+import { BackupError } from "../errors.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { CommandOptions, JobOptions, PullOptions } from "../options.ts";
 import { type DestinationOptions, destinationFrom } from "../storage/destination.ts";
 import { storageUrlOf, withStorageUrl } from "../storage/flags.ts";
 import type { Variables } from "../storage/kind.ts";
+import { spansOf, Wording } from "../wording.ts";
 import type { BackupCommandName } from "./commands.ts";
 import { claimOptions, handOverOptions, pairQuestionOf, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
@@ -132,6 +133,10 @@ function secondDestination({ texts }: FlagValues): DestinationOptions {
     const given = new Map(own.map(([name, value]) => [name.slice("to-".length), value]));
     return destinationFrom(withStorageUrl(given, given.get("storage")));
   } catch (error) {
-    throw invalid(`the second storage: ${messageOf(error).replace(/(?<=^| )--/g, "--to-")}`);
+    if (!(error instanceof BackupError)) throw error;
+    const spans = spansOf(error.text).map((it) =>
+      typeof it === "object" && "option" in it ? { ...it, option: `to-${it.option}` } : it,
+    );
+    throw invalid(new Wording(["the second storage: ", ...spans]));
   }
 }

@@ -6,8 +6,9 @@ import { parseTime } from "../../lib/text/moment.ts";
 import { quoted } from "../../lib/text/quoted.ts";
 import { slipInNumber } from "../../lib/text/typing-slips.ts";
 import { BackupError } from "../errors.ts";
+import type { JobText } from "../wording.ts";
 
-export const invalid = (message: string): BackupError => new BackupError("InvalidConfig", message);
+export const invalid = (text: JobText): BackupError => new BackupError("InvalidConfig", text);
 
 /** Call it before anything that may quote an argument. */
 export function refusePrivateKeys(argv: readonly string[]): void {

@@ -16,7 +16,9 @@ import {
 } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import type { BackupChoice } from "../options.ts";
+import { messageField } from "../report.ts";
 import type { JobReport } from "../types.ts";
+import { say } from "../wording.ts";
 import { readGraph, storeOf } from "./target.ts";
 
 /** It needs no private key, and waits for no segment. */
@@ -34,7 +36,11 @@ export async function findEarlier(
     revision: revisionOf(state),
     time: new Date(endMsOf(state)).toISOString(),
   };
-  return { ...report, message: `This name has earlier data: ${choiceOf(state)}.`, earlier };
+  return {
+    ...report,
+    ...messageField(say`This name has earlier data: ${choiceOf(state)}.`),
+    earlier,
+  };
 }
 
 /**

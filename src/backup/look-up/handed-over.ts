@@ -26,6 +26,7 @@ import {
   otherSides,
   wasPromoted,
 } from "../graph/index.ts";
+import { type JobText, joined, option, say } from "../wording.ts";
 import type { ListedGap } from "./list-result.ts";
 import { findRelatives } from "./relatives.ts";
 
@@ -47,7 +48,7 @@ export interface OtherSide {
   /** Whether this history ends at a handover to another name, so that no segment is worth waiting for. */
   readonly hasEnded: (history: ArchivedHistory) => boolean;
   /** Sentences that name the other side. */
-  readonly text: string;
+  readonly text: JobText;
 }
 
 /** Undefined if the name has neither handed over nor taken over, or if the storage cannot show that. */
@@ -64,18 +65,19 @@ export async function findOtherSide(
     const relatives = await findRelatives(place, graph.own.contents);
     const sides = otherSides(graphOf({ ...graph.own, takeovers }, relatives.found));
     const withTarget = sides.filter(({ contents }) => hasTarget(contents, target));
-    const flags = (withTarget.length > 0 ? withTarget : sides)
-      .map((it) => `--cluster=${nameOf(it)}`)
-      .join(" or ");
+    const flags = joined(
+      (withTarget.length > 0 ? withTarget : sides).map((it) => option("cluster", nameOf(it))),
+      " or ",
+    );
     const sentences = [
       last && `This cluster handed over to ${takerOf(last)} at revision ${last.revision}.`,
       last === undefined && flags && "This cluster was promoted from a standby.",
-      flags && withTarget.length > 0 && `The other side has the target: ${flags}.`,
+      flags && withTarget.length > 0 && say`The other side has the target: ${flags}.`,
       flags &&
         withTarget.length === 0 &&
-        `The other side (${flags}) has not stored the target either.`,
+        say`The other side (${flags}) has not stored the target either.`,
     ];
-    const text = sentences.filter(Boolean).join(" ");
+    const text = joined(sentences);
     const hasEnded = (history: ArchivedHistory): boolean =>
       sides.length > 0 && history.id === last?.history && endOf(history).revision === last.revision;
     return text === "" ? undefined : { hasTarget: withTarget.length > 0, hasEnded, text };
@@ -89,7 +91,7 @@ export async function findOtherSide(
 /** Adds the other side to the refusal of a target. */
 export const withOtherSide = (otherSide: OtherSide | undefined, error: unknown): unknown =>
   otherSide !== undefined && isOf(error, ["TargetUnavailable"])
-    ? new BackupError(error.code, `${error.message} ${otherSide.text}`, {
+    ? new BackupError(error.code, joined([error.text, otherSide.text]), {
         transient: error.transient,
       })
     : error;

@@ -64,7 +64,8 @@ async function listArchives(
       { graph, uri: destination.uri, nowMs: nowMs() },
       undefined,
     );
-    if (problem) logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem });
+    if (problem)
+      logger.warn(`${prefix.slice(0, -1)} has several clusters`, { problem: String(problem) });
     for (let left = archiveContents.histories; left.length > 0;) {
       const { lineage } = left.at(-1) as (typeof left)[number];
       const histories = historiesOfFamily(graph, { lineage }).filter((it) => left.includes(it));

@@ -5,12 +5,13 @@
 
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
 import type { ChosenState } from "../choice/choose.ts";
-import { BackupError } from "../errors.ts";
+import { BackupError, nothingRestored } from "../errors.ts";
 import { type Graph, withFamily } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import { clusterPrefix } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
 import type { Manifest } from "../types.ts";
+import { joined, listCommand, say } from "../wording.ts";
 
 const prefixOf = ({ cluster }: BackupChoice): string =>
   clusterPrefix(cluster.namespace, cluster.name);
@@ -32,9 +33,11 @@ export function noneOf(
   const other = others.findLast(hasManifest)?.manifest;
   return new BackupError(
     "ArtifactMissing",
-    `${uriOf(destination, prefixOf(choice))} has no backup${ofWhom(choice)}.` +
-      `${other === undefined ? "" : ` Its newest backup is one${ofWhom(other)}.`} Nothing was changed. ` +
-      "`quoin backup list` shows what is there, and deleted backups that the storage still keeps.",
+    joined([
+      `${uriOf(destination, prefixOf(choice))} has no backup${ofWhom(choice)}.`,
+      other && `Its newest backup is one${ofWhom(other)}.`,
+      say`Nothing was changed. ${listCommand} shows what is there, and deleted backups that the storage still keeps.`,
+    ]),
   );
 }
 
@@ -67,8 +70,7 @@ async function assertEmpty(
   const refusal = (but: string): BackupError =>
     new BackupError(
       "NoVerifiedBackup",
-      `${uriOf(destination, prefix)} has no verified backup${ofWhom(choice)}, but it ${but}. Nothing was restored. ` +
-        "See what is there with `quoin backup list` or `kubectl quoin backup list`, and name a backup by its key.",
+      say`${uriOf(destination, prefix)} has no verified backup${ofWhom(choice)}, but it ${but}.${nothingRestored} See what is there with ${listCommand}, and name a backup by its key.`,
     );
   const newest = backups.findLast(({ artifact }) => artifact !== undefined);
   if (newest !== undefined) throw refusal(`has ${newest.key}`);

@@ -7,7 +7,9 @@ import type { ResolvedTarget } from "../choice/resolved.ts";
 import { withFamily } from "../graph/index.ts";
 import { type Job, uriOf } from "../job.ts";
 import type { NewestOptions } from "../options.ts";
+import { messageField, warningField } from "../report.ts";
 import type { JobReport, Manifest } from "../types.ts";
+import { joined } from "../wording.ts";
 import { chosenBackup, nothingStored } from "./newest-backup.ts";
 import { findTarget } from "./target.ts";
 
@@ -17,9 +19,9 @@ export async function runNewest(choice: Omit<NewestOptions, "kind">, job: Job): 
   const { graph, resolved, warnings, remarks } = target;
   const report = (sentences: readonly string[], more: Partial<JobReport>): JobReport => ({
     outcome: "Succeeded",
-    message: [...sentences, ...warnings, ...remarks].filter(Boolean).join(" "),
+    ...messageField(joined([...sentences, ...warnings, ...remarks])),
     ...more,
-    ...(warnings.length > 0 && { warning: warnings.join(" ") }),
+    ...warningField(warnings),
     seconds: steps.seconds(),
   });
   if (resolved !== undefined) {

@@ -6,6 +6,7 @@ import type { Outlook } from "../choice/outlook.ts";
 import { BackupError } from "../errors.ts";
 import { backupWithKey, type Graph, graphOf, takeoverAt } from "../graph/index.ts";
 import type { Job } from "../job.ts";
+import { joined, say } from "../wording.ts";
 import { findRelatives, type Relatives } from "./relatives.ts";
 import { readGraph, readTakeovers } from "./target.ts";
 
@@ -33,11 +34,11 @@ export async function checkRestore(
     const outlook = judge({ graph: whole, uri: place.destination.uri, nowMs: job.nowMs() });
     if (relatives.warning === undefined) return outlook;
     const unread = "The check of a restore could not read the other names in this storage.";
-    return { ...outlook, remark: [outlook.remark, unread].filter(Boolean).join(" ") };
+    return { ...outlook, remark: joined([outlook.remark, unread]) };
   } catch (error) {
     // The backup is stored, so not even a signal fails the command now.
     if (!(error instanceof BackupError)) throw error;
-    const remark = `What a restore would now take could not be checked: ${error.message}`;
+    const remark = say`What a restore would now take could not be checked: ${error.text}`;
     return { verdict: "Unchecked", remark };
   }
 }

@@ -60,6 +60,11 @@ export function ownHistories(graph: Graph, search: OwnSearch): OwnHistories {
   const isAmbiguous = others.some(({ newest }) => mayBeOwn(newest));
   const lastLog = fitting.filter((it) => isSameLog(it, last));
   return search.history === undefined
-    ? { histories: fitting, lastLog, isAmbiguous, warnings: aboutRivals(graph, last, lines) }
+    ? {
+        histories: fitting,
+        lastLog,
+        isAmbiguous,
+        warnings: aboutRivals(graph, last, lines).map(String),
+      }
     : { histories: lastLog, lastLog, isAmbiguous, warnings: [] };
 }

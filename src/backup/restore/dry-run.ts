@@ -11,6 +11,7 @@ import { findTarget } from "../look-up/target.ts";
 import type { RestoreJobOptions } from "../options.ts";
 import { warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
+import { joined } from "../wording.ts";
 import { assertSpace, restoreBytes } from "./fetch.ts";
 import { earlierRestore, type RestoreMachine } from "./member.ts";
 import { assertChecksum, findSource } from "./source.ts";
@@ -57,7 +58,7 @@ export async function dryRun(
   ];
   return {
     outcome: "Succeeded",
-    message: sentences.filter(Boolean).join(" "),
+    message: String(joined(sentences)),
     ...warningField(warnings),
     ...(manifest && { manifest }),
     uri,

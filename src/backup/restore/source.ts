@@ -13,6 +13,7 @@ import { storeOf } from "../look-up/target.ts";
 import type { BackupChoice, RestoreJobOptions } from "../options.ts";
 import { compressionOfKey } from "../stream.ts";
 import type { Manifest } from "../types.ts";
+import { joined, option, say } from "../wording.ts";
 import type { ObjectToFetch } from "./fetch.ts";
 
 interface FoundSource {
@@ -63,8 +64,8 @@ function described(manifest: Manifest, version?: string): FoundSource {
 async function newest(choice: BackupChoice, job: Job, known?: KnownBackups): Promise<FoundSource> {
   const found = await chosenBackup(choice, job, known ?? (await amongBackups(choice, job)));
   if (found !== undefined) return described(found);
-  const advice = "Nothing was restored; check the storage and --cluster.";
-  throw new BackupError("ArtifactMissing", `${nothingStored(choice, job)} ${advice}`);
+  const advice = say`Nothing was restored; check the storage and ${option("cluster")}.`;
+  throw new BackupError("ArtifactMissing", joined([nothingStored(choice, job), advice]));
 }
 
 async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackups> {
@@ -73,7 +74,7 @@ async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackup
   const graph = graphOfBackups(prefix, backups);
   const chosen = choose(graph, {}, choice);
   for (const problem of chosen.warnings)
-    job.logger.warn("this may not be the wanted backup", { problem });
+    job.logger.warn("this may not be the wanted backup", { problem: String(problem) });
   return { ...chosen, graph };
 }
 

@@ -27,6 +27,7 @@ import { classifyBackups, intactOf } from "../retention/classify.ts";
 import { scopeOf } from "../retention/housekeeping.ts";
 import { retain } from "../retention/retention.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, say, variant } from "../wording.ts";
 
 /**
  * The backups that `copy` follows: the selected ones, and the final and safety backups of the
@@ -108,14 +109,14 @@ export function aboutGuessedDescendant(
   options: CopyOptions,
   graph: Graph,
   sources: readonly Manifest[],
-): string | undefined {
+): JobText | undefined {
   const [newest] = sources.filter(({ schedule }) => schedule !== undefined).sort(newestFirst);
   if (newest === undefined || options.retention === undefined) return undefined;
   if (!descendantsOf(graph, options).guessed.includes(lineOf(graph, newest))) return undefined;
-  return (
-    "The newest copies are of a cluster that was probably restored from this one, so these rules do not delete them. " +
-    `To prune them, copy with --schedule=${newest.schedule} --lineage=${newest.lineage}.`
+  const advice = variant(
+    ` To prune them, copy with --schedule=${newest.schedule} --lineage=${newest.lineage}.`,
   );
+  return say`The newest copies are of a cluster that was probably restored from this one, so these rules do not delete them.${advice}`;
 }
 
 /** Leaves out what retention would delete at once, because the next run would copy that again. */

@@ -14,8 +14,9 @@ import type { Job } from "../job.ts";
 import { checkRestore } from "../look-up/outlook.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { CopyOptions } from "../options.ts";
-import { warningField } from "../report.ts";
+import { messageField, warningField } from "../report.ts";
 import type { JobReport, Manifest } from "../types.ts";
+import { joined, say } from "../wording.ts";
 import { aboutGuessedDescendant } from "./copy-plan.ts";
 import { aboutOtherSchedules, newerLeftOut } from "./left-out.ts";
 
@@ -39,9 +40,9 @@ export async function checkCopyOutlook(
   const { first, selection, sources, alreadyCopied } = run;
   const leftOut = newerLeftOut(first, selection, alreadyCopied);
   if (leftOut?.hasStopped)
-    return { outcome: "Failed", reason: "InvalidConfig", message: leftOut.message };
+    return { outcome: "Failed", reason: "InvalidConfig", ...messageField(leftOut.message) };
   const { verdict, warning, remark } = await outlookOfSecond(options, run, from, to);
-  const warnings = [leftOut?.message, warning && `This is about the second storage. ${warning}`];
+  const warnings = [leftOut?.message, warning && say`This is about the second storage. ${warning}`];
   const remarks = [
     remark,
     aboutGuessedDescendant(options, first, sources),
@@ -49,7 +50,7 @@ export async function checkCopyOutlook(
   ];
   return {
     outcome: "Succeeded",
-    message: [...warnings, ...remarks].filter(Boolean).join(" "),
+    ...messageField(joined([...warnings, ...remarks])),
     ...warningField(warnings),
     outlook: leftOut === undefined ? verdict : "Other",
   };

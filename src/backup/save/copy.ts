@@ -6,7 +6,6 @@
  * Terms: src/backup/DESIGN.md#terms
  */
 
-import { messageOf } from "../../lib/caught.ts";
 import {
   type BackupWithManifest,
   hasManifest,
@@ -24,11 +23,18 @@ import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { CopyOptions } from "../options.ts";
-import { retentionWarning, warningField } from "../report.ts";
+import {
+  messageField,
+  reportedMessage,
+  reportedWarning,
+  retentionWarning,
+  warningField,
+} from "../report.ts";
 import { fetchStored } from "../restore/fetch.ts";
 import { lockFrom, retention, sweep } from "../retention/housekeeping.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { failureOf, record } from "../verify/verify.ts";
+import { joined, say } from "../wording.ts";
 import {
   followedBackups,
   mayBeCopied,
@@ -84,13 +90,14 @@ export async function copy(options: CopyOptions, from: Job, to: Job): Promise<Jo
   });
   const [problem] = problems;
   if (problem !== undefined) {
-    const message = `${summary}, ${problems.length} failed. ${problem.message}`;
-    return { outcome: "Failed", reason: problem.code, message, ...figures() };
+    const text = say`${summary}, ${problems.length} failed. ${problem.text}`;
+    return { outcome: "Failed", reason: problem.code, ...messageField(text), ...figures() };
   }
   const run = { first, selection, sources, alreadyCopied: new Set(copiesByKey.keys()) };
-  const { message, ...verdict } = await checkCopyOutlook(options, run, from, to);
-  const warning = warningField([verdict.warning, retentionWarning(to.pruned)]);
-  return { ...verdict, ...warning, message: `${summary}. ${message}`.trim(), ...figures() };
+  const verdict = await checkCopyOutlook(options, run, from, to);
+  const warning = warningField([reportedWarning(verdict), retentionWarning(to.pruned)]);
+  const message = messageField(joined([`${summary}.`, reportedMessage(verdict)]));
+  return { ...verdict, ...warning, ...message, ...figures() };
 }
 
 /** Resolves to whether it has deleted anything. The Job's report counts all schedules together. */
@@ -131,7 +138,10 @@ async function copyOrExplain(
     const advice = isChanged(error)
       ? " A copy passes over a backup that a check has found damaged."
       : "";
-    return new BackupError((error as BackupError).code, `${messageOf(error)}${advice}`);
+    return new BackupError(
+      (error as BackupError).code,
+      say`${(error as BackupError).text}${advice}`,
+    );
   }
 }
 

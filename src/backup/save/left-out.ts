@@ -14,9 +14,10 @@ import {
   type SelectedStates,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, say, variant } from "../wording.ts";
 
 interface LeftOut {
-  readonly message: string;
+  readonly message: JobText;
   /**
    * The given default schedule has stored nothing since the other cluster began. The copy then
    * fails, because it would never copy a new backup again.
@@ -54,19 +55,21 @@ export function newerLeftOut(
   const successor = newer.find((it) => lineOf(graph, it).since > sequenceOf(last));
   const newest = successor ?? newer[0];
   if (newest === undefined || copied.has(newest.key)) return undefined;
+  // The operator sets these flags itself.
+  const copyWith = `copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on`;
   if (!hasSameFlags(newest)) {
-    const message =
-      `The cluster was restored, and has no backup with this schedule yet, so ${newest.key} was not copied. Take one. ` +
-      `If the schedule has changed, copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on.`;
+    const advice = variant(` If the schedule has changed, ${copyWith}.`);
+    const message = say`The cluster was restored, and has no backup with this schedule yet, so ${newest.key} was not copied. Take one.${advice}`;
     return { hasStopped: false, message };
   }
   const label = newest.schedule === last.schedule ? "lineage" : "schedule";
+  const advice = variant(
+    `If its cluster has replaced this one, ${copyWith}. Otherwise give it a --cluster of its own`,
+    "If it is of another cluster, give that one a name or a prefix of its own",
+  );
   return {
     hasStopped: successor !== undefined && command !== undefined,
-    message:
-      `The newer backup ${newest.key} was not copied, because it has another ${label}. If its cluster has ` +
-      `replaced this one, copy with --schedule=${newest.schedule} --lineage=${newest.lineage} from now on. ` +
-      "Otherwise give it a --cluster of its own, and delete its backups under this name.",
+    message: say`The newer backup ${newest.key} was not copied, because it has another ${label}. ${advice}, and delete its backups under this name.`,
   };
 }
 

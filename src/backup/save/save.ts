@@ -2,6 +2,7 @@
  * `quoin backup save`: a snapshot of a cluster becomes a stored object with a manifest.
  * Terms: src/backup/DESIGN.md#terms
  */
+
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/index.ts";
 import { binarySize } from "../../lib/text/sizes.ts";
@@ -34,6 +35,7 @@ import { checkedSnapshot, compressInto, counted, type PassedSnapshot } from "../
 import type { JobReport, Manifest, ObjectWriter } from "../types.ts";
 import { proveLog } from "../verify/proof.ts";
 import { discard } from "../verify/verify.ts";
+import { joined } from "../wording.ts";
 import { type RevisionFacts, readFacts } from "./facts.ts";
 import { assertNotNewlyMixingKeyKinds } from "./mixed-keys.ts";
 import { originAndArchiveOf, type TakenSnapshot } from "./origin.ts";
@@ -62,7 +64,7 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
   const outlook = await outlookAfter(uploaded, job);
   const unpruned = problem && `${problem} So retention has not run.`;
   const { pruned } = job;
-  const { warning } = warningField([unpruned, outlook?.warning, retentionWarning(pruned)]);
+  const warning = joined([unpruned, outlook?.warning, retentionWarning(pruned)]);
   const kind = manifest.verified?.kind;
   return {
     outcome: "Succeeded",
@@ -71,7 +73,7 @@ export async function save(given: SaveOptions, job: Job, machine: Machine): Prom
       `${manifest.encryption === undefined ? "" : ", encrypted"}` +
       `${kind === undefined ? ", not verified" : `, verified (${kind})`}` +
       `${manifest.possiblyStale ? "; without a quorum, so recent writes may be missing" : ""}.${proof}` +
-      [...job.keys.firstWarnings, warning ?? [], outlook?.remark ?? []]
+      [...job.keys.firstWarnings, warning || [], outlook?.remark ?? []]
         .flat()
         .map((it) => ` ${it}`)
         .join(""),
@@ -215,7 +217,7 @@ function stillFull(error: BackupError, pruned: JobReport["pruned"]): BackupError
   if (pruned === undefined) return error;
   const { deleted, kept, problem } = pruned;
   const what = `Retention has run: it deleted ${deleted} of this schedule's backups and keeps ${kept}.`;
-  return new BackupError(error.code, `${error.message} ${what}${problem ? ` ${problem}` : ""}`);
+  return new BackupError(error.code, joined([error.text, what, problem]));
 }
 
 /**

@@ -6,6 +6,7 @@
 import type { Promotion } from "../archive-types.ts";
 import { BackupError, isOf } from "../errors.ts";
 import { brokenInvariant, type Graph } from "../graph/index.ts";
+import { type JobText, say } from "../wording.ts";
 import type { HistoryChoice } from "./history-choice.ts";
 import { beyondReach, type StandbyPosition, successorsOf, successorText } from "./reach.ts";
 
@@ -33,7 +34,7 @@ export interface RoundFacts {
   readonly position: StandbyPosition | undefined;
   readonly historyChoice: HistoryChoice;
   /** Why the standby does not follow another history. */
-  readonly notice: string | undefined;
+  readonly notice: JobText | undefined;
   /** Set if the source has closed for a handover that another standby may take. */
   readonly obstacle: string | undefined;
 }
@@ -43,7 +44,7 @@ export type Decision =
   /** The caller must read the other names, and call `decide` again with their graph. */
   | { readonly kind: "ReadRelatives" }
   /** `notes` are for the report. `problem` is what Force has overridden. */
-  | { readonly kind: "Promote"; readonly notes: readonly string[]; readonly problem?: BackupError }
+  | { readonly kind: "Promote"; readonly notes: readonly JobText[]; readonly problem?: BackupError }
   /** The standby keeps its state and shows the problem. */
   | { readonly kind: "Wait"; readonly problem: BackupError }
   | { readonly kind: "Exit"; readonly problem: BackupError };
@@ -58,7 +59,7 @@ export function decide(facts: RoundFacts, graph: Graph, withRelatives?: Graph): 
   const isForced = asked === "Force";
   const refusal = (problem: BackupError): Decision =>
     afterFailure(problem, { hasState: true, isForced });
-  const ambiguous = (text: string): Decision => refusal(new BackupError("AmbiguousSource", text));
+  const ambiguous = (text: JobText): Decision => refusal(new BackupError("AmbiguousSource", text));
 
   if (historyChoice.diverged.length > 0) return ambiguous(facts.notice ?? "");
   const broken = brokenInvariant(graph);
@@ -88,6 +89,6 @@ export function afterFailure(
     return { kind: isPermanent ? "Exit" : "Wait", problem };
   }
   if (!isForced) return { kind: "Wait", problem };
-  const note = `The promotion was forced, and newer writes may be missing. The cause: ${problem.message}`;
+  const note = say`The promotion was forced, and newer writes may be missing. The cause: ${problem.text}`;
   return { kind: "Promote", notes: [note], problem };
 }

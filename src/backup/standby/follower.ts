@@ -27,6 +27,7 @@ import {
   isBaseUnusable,
   isLogBroken,
 } from "../restore/replay/open.ts";
+import { type JobText, listCommand, option, say } from "../wording.ts";
 import {
   beforeEpoch,
   chooseHistory,
@@ -62,7 +63,7 @@ export class Follower {
   /** As of the last round. */
   historyChoice: HistoryChoice = { next: undefined, diverged: [], unrelated: [] };
   /** Why the standby does not follow another history. */
-  notice: string | undefined;
+  notice: JobText | undefined;
   /** The value of `--history`. */
   readonly #requestedHistory: string | undefined;
   /** It is kept when a wrong state is dropped, so that the next state is loaded from the same source. */
@@ -139,7 +140,7 @@ export class Follower {
     if (requested !== undefined && followed?.told !== requested) {
       const named = view.archiveContents.histories.find(({ id }) => id === requested);
       if (named?.stretches[0] !== undefined) return named;
-      const missing = `--history=${requested} names no history with a base. \`quoin backup list\` shows the histories.`;
+      const missing = say`${option("history", requested)} names no history with a base. ${listCommand} shows the histories.`;
       if (followed === undefined) throw new BackupError("TargetUnavailable", missing);
       this.#updateHistoryChoice(polledAt);
       this.notice = missing;

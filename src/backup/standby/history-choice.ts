@@ -15,6 +15,7 @@ import {
   liveHistories,
   sharesAncestry,
 } from "../graph/index.ts";
+import { type Choice, say, spansOf, variant, Wording } from "../wording.ts";
 
 /** The log that a standby follows. It is stored in the standby's checkpoint, so the fields keep their names. */
 export interface FollowedLog extends LoadedLog {
@@ -111,7 +112,7 @@ const isAhead = (a: ArchivedHistory, b: ArchivedHistory): boolean =>
   (endOf(a).last - endOf(b).last || endOf(a).endMs - endOf(b).endMs) > 0;
 
 /** Why the standby does not follow the other histories. Undefined if there are none. */
-export function noticeOf({ diverged, unrelated }: HistoryChoice, own: string): string | undefined {
+export function noticeOf({ diverged, unrelated }: HistoryChoice, own: string): Wording | undefined {
   const lastDiverged = diverged.at(-1);
   const lastUnrelated = unrelated.at(-1);
   const other = lastDiverged ?? lastUnrelated;
@@ -120,8 +121,17 @@ export function noticeOf({ diverged, unrelated }: HistoryChoice, own: string): s
   const why = lastDiverged
     ? `Another cluster has archived beside the source: ${what}.`
     : `A cluster with other data archives under the source's name, as after an emptied disk: ${what}.`;
-  const otherwise = lastDiverged
-    ? `To stay, set --history=${own}.`
-    : "To promote the kept data, stop the other cluster first, or use Force.";
-  return `${why} The standby keeps its data. Set --history=${other.id} to drop that and follow the other cluster. ${otherwise}`;
+  const stay: Choice = lastDiverged
+    ? { text: ["To stay with the source"], set: { option: "history", value: own } }
+    : {
+        text: spansOf(
+          say`To promote the kept data, stop the other cluster first${variant(", or use Force")}`,
+        ),
+      };
+  const follow: Choice = {
+    text: ["To follow the other cluster"],
+    set: { option: "history", value: other.id },
+    loses: "the standby's data",
+  };
+  return new Wording([`${why} The standby keeps its data.`], [stay, follow]);
 }

@@ -8,12 +8,13 @@ import { endOf, takeoverOf, takerOf } from "../archive/index.ts";
 import type { ReachedPoint, StandbyStatus } from "../archive-types.ts";
 import { type Graph, graphOf } from "../graph/index.ts";
 import { findRelatives } from "../look-up/relatives.ts";
+import { type JobText, joined } from "../wording.ts";
 import type { HistoryChoice } from "./history-choice.ts";
 import { beyondReach, successorsOf, successorText } from "./reach.ts";
 import type { LoadedState } from "./replica.ts";
 import type { ArchiveView } from "./view.ts";
 
-export type Missed = Pick<StandbyStatus, "lacks" | "successor">;
+export type Missed = Pick<StandbyStatus, "successor"> & { readonly lacks?: JobText };
 
 interface RoundEnd {
   readonly loaded: LoadedState;
@@ -54,13 +55,13 @@ export class MissedWrites {
       sentences.push(`This standby lacks all writes to ${takerOf(taken)} since the handover.`);
     const successor = successors[0]?.name;
     return {
-      ...(sentences.length > 0 && { lacks: sentences.join(" ") }),
+      ...(sentences.length > 0 && { lacks: joined(sentences) }),
       ...(successor && { successor }),
     };
   }
 
   /** Sentences about what is stored under the source's own name. */
-  #unreached(reached: ReachedPoint, { next, diverged, unrelated }: HistoryChoice): string[] {
+  #unreached(reached: ReachedPoint, { next, diverged, unrelated }: HistoryChoice): JobText[] {
     const ahead = this.#view.histories.filter(
       (it) => it.id === reached.history && endOf(it).revision > reached.revision,
     );
@@ -68,6 +69,6 @@ export class MissedWrites {
       (it) => `History ${it.id} is stored up to revision ${endOf(it).revision}.`,
     );
     const { problem } = beyondReach(this.#view.graph, this.#view.positionAt(reached), unrelated);
-    return problem === undefined ? logs : [...logs, problem.message];
+    return problem === undefined ? logs : [...logs, problem.text];
   }
 }

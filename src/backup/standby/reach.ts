@@ -20,6 +20,7 @@ import {
   orderAgainstLog,
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
+import { type JobText, option, say } from "../wording.ts";
 
 export interface StandbyPosition {
   readonly reached: ReachedPoint;
@@ -32,7 +33,7 @@ export interface StandbyPosition {
 }
 
 interface Unreached {
-  readonly warnings: readonly string[];
+  readonly warnings: readonly JobText[];
   /** Set if a promotion needs Force. */
   readonly problem?: BackupError;
 }
@@ -44,8 +45,8 @@ export function successorsOf(graph: Graph, history: string, takeover?: HandoverN
   return childrenOf(graph, own, takeover).filter(({ isSuccessor }) => isSuccessor);
 }
 
-export const successorText = (child: Child): string =>
-  `${child.name} has already taken over from the source (${describeChild(child)}), and this standby lacks its writes. They are stored under --cluster=${child.name}.`;
+export const successorText = (child: Child): JobText =>
+  say`${child.name} has already taken over from the source (${describeChild(child)}), and this standby lacks its writes. They are stored under ${option("cluster", child.name)}.`;
 
 /**
  * Checks the source's own name for writes that the standby lacks. The `unrelated` histories have
@@ -116,7 +117,7 @@ function beyondDamage(
   );
 }
 
-const unavailable = (message: string): Unreached => ({
+const unavailable = (message: JobText): Unreached => ({
   warnings: [],
   problem: new BackupError("TargetUnavailable", message),
 });

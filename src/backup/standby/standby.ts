@@ -23,6 +23,7 @@ import { finishMember, type ReplayedData, unprovenBase } from "../restore/replay
 import { asArchiveError } from "../restore/replay/open.ts";
 import type { JobReport } from "../types.ts";
 import { sleepUnlessAborted } from "../wake.ts";
+import { type JobText, say, Wording } from "../wording.ts";
 import { afterFailure, type Decision, decide, isFinalPoll, type RoundFacts } from "./decision.ts";
 import { Follower } from "./follower.ts";
 import { SourceGrowth } from "./growth.ts";
@@ -119,7 +120,7 @@ class StandbyRun {
    */
   #missed: Missed | undefined;
   /** Why the last round failed. */
-  #problem: string | undefined;
+  #problem: JobText | undefined;
   /** The message for the status, if the last round was too slow for a handover. */
   #slowness: string | undefined;
   /** Whether the last round found nothing to load. */
@@ -226,10 +227,10 @@ class StandbyRun {
   }
 
   /** One round. Resolves to the notes for the report if the promotion goes ahead. */
-  async #round(polledAt: number): Promise<readonly string[] | undefined> {
+  async #round(polledAt: number): Promise<readonly JobText[] | undefined> {
     const decision = await this.#withClaim(await this.#decide(polledAt));
     if (decision.kind === "Exit") throw decision.problem;
-    if ("problem" in decision) this.#problem = decision.problem.message;
+    if ("problem" in decision) this.#problem = decision.problem.text;
     return decision.kind === "Promote" ? decision.notes : undefined;
   }
 
@@ -344,7 +345,7 @@ class StandbyRun {
   }
 
   /** A sentence for each cluster of another name that has taken over from the source. */
-  #successors({ metadata }: LoadedState, relatives: Relatives): string[] {
+  #successors({ metadata }: LoadedState, relatives: Relatives): JobText[] {
     return successorsOf(graphOf(this.#view.graph.own, relatives.found), metadata.history).map(
       successorText,
     );
@@ -372,7 +373,7 @@ class StandbyRun {
     this.#missed ??= {};
   }
 
-  async #data(loaded: LoadedState, notes: readonly string[]): Promise<ReplayedData> {
+  async #data(loaded: LoadedState, notes: readonly JobText[]): Promise<ReplayedData> {
     const { store, graph } = this.#view;
     const { replay, metadata } = loaded;
     const data = { store, graph, replay, reached: reachedBy(loaded), base: metadata.manifest };
@@ -380,16 +381,16 @@ class StandbyRun {
     if (won !== undefined)
       return { ...data, notes: metadata.isUnproven ? [unprovenBase] : [], promotion: won };
     const preempted =
-      this.#file.asked === "Force" ? await this.#takeover.preemptHandover(loaded) : "";
+      this.#file.asked === "Force" ? await this.#takeover.preemptHandover(loaded) : [];
     const relatives = this.#relatives ?? (await this.#findRelatives());
-    // If the storage has failed in this round, it fails again below. `notes` have that cause, so it
-    // is not repeated.
-    const once = (text: string): string =>
-      this.#problem === undefined ? text : text.replace(` ${this.#problem}`, "");
+    const recorded = await this.#takeover.recordPromotion(loaded);
+    // If the storage has failed in this round, it has failed again since. `notes` have that cause, so
+    // it is not repeated.
+    const once = (sentences: readonly string[]): string[] =>
+      sentences.filter((it) => it !== String(this.#problem));
     const all = [
       ...notes,
-      once(preempted),
-      once(await this.#takeover.recordPromotion(loaded)),
+      ...once([...preempted, ...recorded]),
       metadata.isUnproven ? unprovenBase : "",
       ...this.#successors(loaded, relatives),
       relatives.warning ?? "",
@@ -400,8 +401,13 @@ class StandbyRun {
   logStatus(): void {
     const status = this.#status();
     this.#loggedSummary = summaryOf(status);
+    const problem = this.#firstProblem();
+    const lacks = this.#missed?.lacks;
     this.#job.logger[status.problem === undefined ? "info" : "warn"](standbyStatusMessage, {
       status,
+      // Those texts of `status` that have options or choices, as data.
+      ...(problem instanceof Wording && { "problem-data": problem }),
+      ...(lacks instanceof Wording && { "lacks-data": lacks }),
       "used-bytes": this.#replica.loaded?.replay.usedBytes,
     });
   }
@@ -413,7 +419,7 @@ class StandbyRun {
     const problem = this.#firstProblem();
     const always: StandbyStatus = {
       state: this.#state(),
-      ...(problem !== undefined && { problem }),
+      ...(problem !== undefined && { problem: String(problem) }),
       ...(this.#file.hasLapsed && { promotionLapsed: true }),
     };
     if (loaded === undefined) return always;
@@ -431,12 +437,14 @@ class StandbyRun {
       : view.sourceOf(ids, nowMs, this.#polledAt);
     const endMs = Math.max(view.endMs(ids), timeMs);
     const silentMs = source === "Live" ? 0 : nowMs - Math.max(view.deadlineMs(ids), timeMs);
+    const { lacks, successor } = this.#missed ?? {};
     const aliveUntilMs = nowMs + this.#aliveUntilAt - performance.now();
     return {
       ...always,
       history,
       revision: loaded.replay.position.revision,
-      ...this.#missed,
+      ...(successor && { successor }),
+      ...(lacks && { lacks: String(lacks) }),
       replayedTime: iso(timeMs),
       lagSeconds: Math.round((endMs - timeMs + Math.max(0, silentMs)) / 1000),
       ...(source && { source }),
@@ -446,7 +454,7 @@ class StandbyRun {
   }
 
   /** The status has room for one problem. These are in the order of their priority. */
-  #firstProblem(): string | undefined {
+  #firstProblem(): JobText | undefined {
     const { loaded } = this.#replica;
     const successorWrites = this.#missed?.successor && this.#missed.lacks;
     const awaitsHandover = loaded && this.#file.awaited && !this.#isPromoting;
@@ -478,13 +486,13 @@ class StandbyRun {
     return this.#isStorageFailing || this.#job.destination.silentMs() > slowStorageMs;
   }
 
-  #failure(): string | undefined {
+  #failure(): JobText | undefined {
     const { destination } = this.#job;
     const slow = `${destination.uri} has not answered for over ${slowStorageMs / 1000} s.`;
     const problem = this.#problem ?? (this.#isStorageUnavailable ? slow : undefined);
     const isBlocked = this.#file.asked === "IfSourceStopped" && this.#replica.loaded !== undefined;
     if (problem === undefined || !isBlocked) return problem ?? this.#file.problem;
-    return `${problem} The promotion waits. Force promotes what the standby has.`;
+    return say`${problem} The promotion waits. Force promotes what the standby has.`;
   }
 
   #state(): StandbyStatus["state"] {

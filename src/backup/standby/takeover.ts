@@ -254,27 +254,30 @@ export class Takeover {
 
   /**
    * Takes the outcome of an open handover before a forced promotion, so that the named standby
-   * cannot take over too. Resolves to a note for the report.
+   * cannot take over too. Resolves to notes for the report.
    */
-  async preemptHandover(loaded: LoadedState): Promise<string> {
+  async preemptHandover(loaded: LoadedState): Promise<string[]> {
     const state = loaded.replay.state.handover;
-    if (!isClosed(state) || state.history === "") return "";
+    if (!isClosed(state) || state.history === "") return [];
     try {
       const outcome = await this.#claim(loaded, "outcome", { says: "Taken" });
-      if (outcome.folder === loaded.metadata.folder) return "";
-      return `${alreadyEnded(state.id, outcome).message} Another cluster may be serving.`;
+      if (outcome.folder === loaded.metadata.folder) return [];
+      return [`${alreadyEnded(state.id, outcome).message} Another cluster may be serving.`];
     } catch (error) {
       if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
-      return `The handover ${state.id} is still open, so ${state.standby} may take over too. ${error.message}`;
+      return [
+        `The handover ${state.id} is still open, so ${state.standby} may take over too.`,
+        error.message,
+      ];
     }
   }
 
   /**
    * Stores a pair's promotion as an outcome, so that a recreated source follows this side and does
-   * not serve beside it. Resolves to a note for the report.
+   * not serve beside it. Resolves to notes for the report.
    */
-  async recordPromotion({ replay, metadata: { history } }: LoadedState): Promise<string> {
-    if (this.#side === undefined) return "";
+  async recordPromotion({ replay, metadata: { history } }: LoadedState): Promise<string[]> {
+    if (this.#side === undefined) return [];
     const { index, revision } = replay.position;
     try {
       const note = {
@@ -289,10 +292,13 @@ export class Takeover {
         ...note,
         ...(this.claimed && { claim: this.claimed.number }),
       });
-      return "";
+      return [];
     } catch (error) {
       if (!(error instanceof BackupError) || error.code === "Interrupted") throw error;
-      return `The storage does not show this promotion, so do not create the other side again before this one archives. ${error.message}`;
+      return [
+        `The storage does not show this promotion, so do not create the other side again before this one archives.`,
+        error.message,
+      ];
     }
   }
 

@@ -5,6 +5,7 @@ import { quoted } from "../../lib/text/quoted.ts";
 import { slipInUrl } from "../../lib/text/typing-slips.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { Destination } from "../types.ts";
+import { option, say } from "../wording.ts";
 import { azure } from "./azure/kind.ts";
 import { directory } from "./directory/kind.ts";
 import { gcs } from "./gcs/kind.ts";
@@ -48,7 +49,9 @@ export function destinationFrom(flags: ReadonlyMap<string, string>): Destination
   const names = (name: string): boolean => !name.endsWith("-uri") && flag(name) !== undefined;
   const given = all.flatMap((kind) => Object.keys(kind.flags).find(names) ?? []);
   if (given.length > 1) {
-    throw invalidFlags(`--${given[0]} and --${given[1]} name two destinations; give one of them`);
+    throw invalidFlags(
+      say`${option(given[0] ?? "")} and ${option(given[1] ?? "")} name two destinations; give one of them`,
+    );
   }
   const [options] = all.flatMap((kind) => kind.parse(flag) ?? []);
   if (options !== undefined) return options;
@@ -101,13 +104,13 @@ export function parseStorageUri(
   // The URL is not shown, because these parts may be secret.
   if (/:\/\/[^/]*:[^/]*@|\?/.test(uri)) {
     throw invalidFlags(
-      "the storage's URL has a password or a query; put credentials into variables or a Secret, and settings into flags such as --s3-endpoint",
+      say`the storage's URL has a password or a query; put credentials into variables or a Secret, and settings into flags such as ${option("s3-endpoint")}`,
     );
   }
   const slip = slipInUrl(uri);
   if (slip !== undefined) {
     throw invalidFlags(
-      `${quoted(uri)} is no storage; it ${slip}. Correct the URL. If the name is meant, use a resource's fields, or flags of quoin such as --s3-bucket and --s3-prefix`,
+      say`${quoted(uri)} is no storage; it ${slip}. Correct the URL. If the name is meant, use a resource's fields, or flags of quoin such as ${option("s3-bucket")} and ${option("s3-prefix")}`,
     );
   }
   const kind = all.find((it) => it.scheme === scheme?.toLowerCase());

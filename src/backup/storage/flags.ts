@@ -5,6 +5,7 @@ import { type FlagSpec, flag } from "../../cli/index.ts";
 import { quoted } from "../../lib/text/quoted.ts";
 import { slipIn, slipInUrl } from "../../lib/text/typing-slips.ts";
 import { checkPath } from "../typed-path.ts";
+import { option, say } from "../wording.ts";
 import { isCloudHost, parseStorageUri, storageKinds, storageOf, urlForms } from "./destination.ts";
 import { invalidFlags, type Variables } from "./kind.ts";
 
@@ -43,7 +44,7 @@ export function withStorageUrl(
   if (url === undefined) return given;
   const other = namingFlag(given);
   if (other !== undefined)
-    throw invalidFlags(`name the storage by a URL or by --${other}, not both`);
+    throw invalidFlags(say`name the storage by a URL or by ${option(other)}, not both`);
   return new Map([...given, ...flagsOfUrl(url)]);
 }
 
@@ -70,8 +71,10 @@ function flagsOfUrl(url: string): [string, string][] {
     );
   }
   if (storage === undefined) {
-    const server = /^https?:/i.test(url) ? ", and the server by a flag such as --s3-endpoint" : "";
-    throw invalidFlags(`${quoted(url)} is no storage; give ${urlForms}${server}`);
+    const server = /^https?:/i.test(url)
+      ? say`, and the server by a flag such as ${option("s3-endpoint")}`
+      : "";
+    throw invalidFlags(say`${quoted(url)} is no storage; give ${urlForms}${server}`);
   }
   return storage.args.map((arg) => [
     arg.slice(2, arg.indexOf("=")),

@@ -9,6 +9,7 @@ import type { Logger } from "../../ports/index.ts";
 import { BackupError } from "../errors.ts";
 import { faultOf } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
+import { type JobText, option, say } from "../wording.ts";
 
 /** A flag's value by its name without dashes. It is "true" for a bare flag, and undefined if absent. */
 export type FlagValue<Name extends string> = (name: Name) => string | undefined;
@@ -98,8 +99,8 @@ export interface StorageKind<
   ): Promise<Destination>;
 }
 
-export const invalidFlags = (message: string): BackupError =>
-  new BackupError("InvalidConfig", `${message}.`);
+export const invalidFlags = (text: JobText): BackupError =>
+  new BackupError("InvalidConfig", say`${text}.`);
 
 export const trimSlashes = (path: string): string => path.replace(/^\/+|\/+$/g, "");
 
@@ -114,7 +115,7 @@ export function prefixOf(kind: string, given = ""): string {
       ? "has a double /"
       : fault;
   throw invalidFlags(
-    `The prefix ${quoted(given.slice(0, 200))} ${why}; set --${kind}-prefix, or ${kind}.prefix in a resource, to a folder's path alone, such as prod/etcd`,
+    say`The prefix ${quoted(given.slice(0, 200))} ${why}; set ${option(`${kind}-prefix`)}, or ${kind}.prefix in a resource, to a folder's path alone, such as prod/etcd`,
   );
 }
 

@@ -20,8 +20,9 @@ import type { Job } from "../job.ts";
 import { runNewest } from "../look-up/newest.ts";
 import { storeOf } from "../look-up/target.ts";
 import type { NamespacedName, PairQuestion } from "../options.ts";
-import { warningField } from "../report.ts";
+import { messageField, reportedMessage, reportedWarning, warningField } from "../report.ts";
 import type { JobReport } from "../types.ts";
+import { type JobText, joined } from "../wording.ts";
 import { recordChoice, verdictOf } from "./verdict.ts";
 
 /** How long the other side may take to start its first member and its archiver. */
@@ -75,18 +76,18 @@ export async function lookUpPair(
   for (const begunAt = performance.now(); ;) {
     const { sides, epochs } = await read();
     const coldProblem = epochs?.coldProblem;
-    const withCold = (text: string): string =>
-      [text, coldProblem ?? aboutColdOutcome(pair, sides)].filter(Boolean).join(" ");
+    const withCold = (text: JobText): JobText =>
+      joined([text, coldProblem ?? aboutColdOutcome(pair, sides)]);
     const found = await answer(sides, question, job).catch((error: unknown) => {
       if (!isOf(error, ["SidesDiverged", "NoVerifiedBackup"])) throw error;
-      throw new BackupError(error.code, withCold(error.message));
+      throw new BackupError(error.code, withCold(error.text));
     });
     if (typeof found !== "string") {
       return {
         ...found,
         ...(coldProblem && {
-          message: withCold(found.message),
-          ...warningField([found.warning, coldProblem]),
+          ...messageField(withCold(reportedMessage(found))),
+          ...warningField([reportedWarning(found), coldProblem]),
         }),
         ...(epochs && { lastTurn: epochs.lastNumber }),
       };
@@ -153,7 +154,7 @@ async function answer(sides: Sides, question: PairQuestion, job: Job): Promise<J
   const lost = `${newest.end.standby ?? "A standby"} took over from this state and stored no base, so any later writes are lost.`;
   return {
     ...report,
-    message: `${report.message} ${lost}`,
-    ...warningField([report.warning, lost]),
+    ...messageField(joined([reportedMessage(report), lost])),
+    ...warningField([reportedWarning(report), lost]),
   };
 }

@@ -18,7 +18,9 @@ import { type Job, uriOf } from "../job.ts";
 import { noneOf } from "../look-up/newest-backup.ts";
 import { clusterPrefix, timeOfStamp } from "../object-keys.ts";
 import type { BackupChoice } from "../options.ts";
+import { messageField } from "../report.ts";
 import type { JobReport } from "../types.ts";
+import { say } from "../wording.ts";
 import { type VerifyMethod, verifyAgain } from "./verify.ts";
 
 export async function verifyKey(key: string, job: Job, method: VerifyMethod): Promise<JobReport> {
@@ -110,8 +112,8 @@ export async function verifyAll(
   if (problem === undefined) return { outcome: "Succeeded", message: summary, ...figures };
   const reason = damaged.length > 0 ? "HashMismatch" : problem.code;
   const which = damaged[0] === undefined ? "" : ` The newest damaged one is ${damaged[0].key}.`;
-  const message = `${summary}${which} ${problem.message}`;
-  return { outcome: "Failed", reason, message, ...figures };
+  const message = messageField(say`${summary}${which} ${problem.text}`);
+  return { outcome: "Failed", reason, ...message, ...figures };
 }
 
 function checkedMs(backup: BackupWithManifest): number {

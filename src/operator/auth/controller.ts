@@ -207,10 +207,10 @@ export class AuthController implements KindController<EtcdCluster> {
       } catch (error) {
         metrics.steps.inc({ kind: step.kind, result: "error" });
         if (isConflict(error) || signal.aborted) throw error;
-        const text = withCause(`${note} has failed`, messageOf(error).slice(0, 800));
+        const text = render(withCause(`${note} has failed`, messageOf(error).slice(0, 800)));
         logger.warn("step failed", { step: step.kind, detail: text });
         const reason = "StepFailed";
-        events.record(subject, { type: "Warning", reason, action: step.kind, note: render(text) });
+        events.record(subject, { type: "Warning", reason, action: step.kind, note: text });
         return reconciling(reason, text);
       }
     }

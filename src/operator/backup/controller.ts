@@ -303,7 +303,7 @@ function notify(
   logger: Logger,
 ): void {
   const { type, reason, message } = notice;
-  logger.info("backup event", { reason, detail: message });
+  logger.info("backup event", { reason, detail: render(message) });
   options.events.record(about, { type, reason, action: "Backup", note: render(message) });
 }
 

@@ -69,7 +69,7 @@ export interface ClusterStandby extends Omit<StandbyStatus, "state"> {
  * The last report of the archiver, which is the pod of spec.continuous. It stays when that pod or
  * the cluster is gone.
  */
-export interface ArchiveStatus extends Omit<ArchiverStatus, "state" | "problem"> {
+export interface ArchiveStatus extends Omit<ArchiverStatus, "state" | "problem" | "upkeepFacts"> {
   /** The age of `completeTime`. It is absent while the cluster is hibernated. */
   readonly lagSeconds?: number;
 }

@@ -218,7 +218,7 @@ test("the newest state names the earlier data, if that had a higher revision", a
   await next.base(5);
   await next.write(6);
   const setback = async () => (await chosenIn(store)).warnings[0];
-  const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec((await setback()) ?? "");
+  const advice = /had revision 30, and now has 6\..* time (\S+)\.$/.exec(String(await setback()));
   assert.equal(await reach(store, { targetTime: advice?.[1] ?? "none" }), 30);
   await next.write(31);
   assert.equal(await setback(), undefined);
@@ -229,7 +229,7 @@ test("histories: a revision in two is ambiguous, one without a base has no stret
   await archiver.write(30);
   const next = await MadeArchiver.begin(store, { cause: "Replaced" }, 20);
   await next.write(40);
-  assert.match((await chosenIn(store)).warnings[0] ?? "", /but no base/);
+  assert.match(String((await chosenIn(store)).warnings[0]), /but no base/);
   await next.base(20);
   await assert.rejects(reach(store, { targetRevision: 25 }), {
     code: "AmbiguousSource",

@@ -26,11 +26,11 @@ test("an unverified backup warns, whether or not an older one is verified", asyn
   const bucket = new TestBucket();
   const unverified = { verified: undefined as never };
   const first = await after(bucket, await bucket.save(original, 10, unverified));
-  assert.match(first.warning ?? "", /would now refuse.*quoin backup verify /);
+  assert.match(String(first.warning), /would now refuse.*quoin backup verify /);
   const { key } = await bucket.save(original, 20);
   const { verdict, warning } = await after(bucket, await bucket.save(original, 30, unverified));
   assert.equal(verdict, "Unverified");
-  assert(warning?.includes(`take another: --key=${key} `), warning);
+  assert(String(warning).includes(`take another: --key=${key} `), String(warning));
 });
 
 test("a refusal names the command that deletes the other cluster's oldest backup, as one line of a shell", async () => {
@@ -42,7 +42,10 @@ test("a refusal names the command that deletes the other cluster's oldest backup
   const own = await bucket.save(original, 30);
   const { verdict, warning } = await after(bucket, own);
   assert.equal(verdict, "Other");
-  assert(warning?.includes(`--key=${oldest.key} --lineage='it'\\''s $HOME'\` deletes`), warning);
+  assert(
+    String(warning).includes(`--key=${oldest.key} --lineage='it'\\''s $HOME'\` deletes`),
+    String(warning),
+  );
   for (const it of [oldest, newest]) await bucket.delete(it);
   assert.deepEqual(await after(bucket, own), { verdict: "Newest" });
 });
@@ -52,7 +55,7 @@ test("a save from a lagging member without a quorum warns that a restore takes a
   await bucket.save(original, 10);
   await bucket.save(restored("b", 20, ["a"]), 20);
   const stale = await bucket.save(original, 30, { possiblyStale: true, revision: 11 });
-  assert.match((await after(bucket, stale)).warning ?? "", /leave out .* has a quorum/);
+  assert.match(String((await after(bucket, stale)).warning), /leave out .* has a quorum/);
 });
 
 test("a save warns while its cluster's log grows under another name", async () => {
@@ -62,7 +65,7 @@ test("a save warns while its cluster's log grows under another name", async () =
   const saved = await bucket.save(original, 30, { archive });
   // The test's log has no deadline after its end, so it counts as growing only at an earlier time.
   bucket.memory.nowMs = msOf(-1);
-  assert.match((await after(bucket, saved)).warning ?? "", /under --cluster=default\/etcd/);
+  assert.match(String((await after(bucket, saved)).warning), /under --cluster=default\/etcd/);
   bucket.memory.nowMs = msOf(3600);
   assert.equal((await after(bucket, saved)).warning, undefined);
 });
@@ -74,5 +77,5 @@ test("the backups of a guessed parent are named, and give no warning", async () 
   const moved = await bucket.save({ lineage: "q", ancestors: [etcd.lineage], origin }, 20);
   const { warning, remark } = await after(bucket, moved);
   assert.equal(warning, undefined);
-  assert(remark?.includes(`--key=${etcd.key} --lineage=${etcd.lineage}\``), remark);
+  assert(String(remark).includes(`--key=${etcd.key} --lineage=${etcd.lineage}\``), String(remark));
 });

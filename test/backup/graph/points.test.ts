@@ -31,7 +31,7 @@ for (const [kind, at] of Object.entries(pointsAt)) {
     const before = await bucket.save(original, 10);
     const { history } = await bucket.archive(stranger(20), 20, 30);
     await bucket.save(original, 40);
-    const message = new RegExp(`--key=${before.key} .*; --history=${history.id} `);
+    const message = new RegExp(`--key=${before.key} .*\\. --history=${history.id} `);
     await assert.rejects(lookUp(bucket, at(25)), { code: "AmbiguousSource", message });
 
     for (const chosen of [
@@ -129,7 +129,7 @@ for (const [witness, [first, second]] of Object.entries(emptyStarts)) {
         kind === "log"
           ? `--history=${(await bucket.archive(writer, at, at + 5)).history.id}`
           : `--key=${(await bucket.save(writer, at)).key}`;
-      const message = new RegExp(`: ${await store(first, 10)} .*; ${await store(second, 20)} `);
+      const message = new RegExp(` ${await store(first, 10)} .*\\. ${await store(second, 20)} `);
       await assert.rejects(bucket.newest(), { code: "AmbiguousSource", message });
 
       const { key } = await bucket.save(restored("c", 30, ["a"], true), 30);

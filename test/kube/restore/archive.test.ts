@@ -160,7 +160,7 @@ test("a standby keeps its volume through new pods, and the plugin promotes it", 
   assert.match(argsOf(await podWith("IfSourceStopped", first)), /--history=h2 /);
 
   const { code, text } = await quoin("promote spare --force --yes --wait --timeout=2m");
-  assert.match(text, /Promoted: 3 members serve.*replayed to.*No EtcdBackupSchedule/);
+  assert.match(text, /Promoted: 3 members serve.*replayed to.*No EtcdBackupSchedule/s);
   const { status } = await settled("spare", 3);
   assert.deepEqual([code, status?.standby, status?.ancestors], [0, undefined, ["old"]]);
   const volumes = await owned(resources.volumes, "spare");

@@ -252,7 +252,7 @@ test("a new cluster is made from a backup, and outlives the request", {
   });
   await storeBackup("nightly");
   await until("the wrong credentials to be told", async () => {
-    return (await getRestore("r6")).status?.message?.includes("AccessDenied: No good");
+    return /AccessDenied: .*\nNo good/.test((await getRestore("r6")).status?.message ?? "");
   });
   assert.equal(condition(await getCluster("copy"), "Degraded"), "True RestoreFailed");
   restoreEnding = succeeding;

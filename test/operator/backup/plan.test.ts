@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { warningField } from "../../../src/backup/report.ts";
+import { option, say } from "../../../src/backup/wording.ts";
+import { quoinVersion } from "../../../src/lib/version.ts";
 import { type ObservedBackup, reduceJob } from "../../../src/operator/backup/observe/observe.ts";
 import { type Job, type Pod, render } from "../../../src/operator/types/index.ts";
 import { planBackup } from "../status/checked-plans.ts";
@@ -75,7 +78,7 @@ test("planBackup() warns that a backup without a quorum may lack writes", () => 
 });
 
 test("planBackup() passes on the Job's warning, with fields in place of flags", () => {
-  const report = { ...success({}), warning: "Choose --lineage=a." };
+  const report = { ...success({}), ...warningField([say`Choose ${option("lineage", "a")}.`]) };
   const { status, notice } = plan({ job: job({ state: "complete", report }) });
   assert.deepEqual(
     [status.warning, notice?.type],
@@ -85,7 +88,10 @@ test("planBackup() passes on the Job's warning, with fields in place of flags", 
 
 test("planBackup() names a problem of retention once, whether or not the warning repeats it", () => {
   const pruned = { deleted: 0, kept: 2, problem: "It is locked." };
-  for (const more of [{}, { warning: "Retention did not finish: It is locked." }]) {
+  for (const more of [
+    {},
+    { warning: "Retention did not finish: It is locked.", version: quoinVersion },
+  ]) {
     const report = { ...success({}), pruned, ...more };
     const { notice } = plan({ job: job({ state: "complete", report }) });
     assert.deepEqual(

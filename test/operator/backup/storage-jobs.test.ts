@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
+import { messageField, warningField } from "../../../src/backup/report.ts";
+import { option, say } from "../../../src/backup/wording.ts";
 import { buildCronJob } from "../../../src/operator/backup/objects/cron-job.ts";
 import {
   buildVerifyCronJob,
@@ -213,11 +215,11 @@ test("each successful backup is followed by one copy, whose Job is then deleted"
 test("Copied is False while a restore from the second storage would not take the newest backup", () => {
   const command = "`quoin backup delete s3://b --key=k --lineage=l`";
   const reporting = (uid: string, outlook: "Other" | "Unverified" | "Newest"): CopyJob => {
-    const warning = `Choose --key=k, or run ${command}.`;
+    const warning = say`Choose ${option("key", "k")}, or run ${command}.`;
     const report = {
       outcome: "Succeeded",
-      message: warning,
-      warning,
+      ...messageField(warning),
+      ...warningField([warning]),
       outlook,
       seconds: {},
     } as const;

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
+import { messageField } from "../../../src/backup/report.ts";
+import { listCommand, option, say, variant, withCandidates } from "../../../src/backup/wording.ts";
 import { annotationTemplate, buildLookUpJob } from "../../../src/operator/cluster/objects/index.ts";
 import type {
   Observed,
@@ -102,10 +104,11 @@ test("a repeated lookup names a refused pod once", (t) => {
 test("no error, lost report or old result starts an empty cluster", () => {
   const { empty: _, ...unknown } = empty;
   const tooOld = oldRefusal('unknown command "newest"');
-  const ambiguous = { ...failure("AmbiguousSource"), message: "Choose one (--lineage)." };
+  const choose = say`Choose one (${option("lineage")}).`;
+  const ambiguous = { ...failure("AmbiguousSource"), ...messageField(choose) };
   const keyless = {
     ...failure("KeyMissing"),
-    message: "Add it to the Secret, or to --identity-file.",
+    ...messageField(say`Add it to the Secret${variant(", or to --identity-file")}.`),
   };
   const cases: [Partial<ObservedStandaloneJob>, RegExp][] = [
     [{}, /^$/],
@@ -134,13 +137,20 @@ test("no error, lost report or old result starts an empty cluster", () => {
 });
 
 test("a refusal names fields and the plugin's command, and starts no empty cluster", () => {
-  const message =
-    "Use --cluster=dr/a, or insist with --history=h1 or --key=a/b.db. See `quoin backup list`, not --cluster-id.";
+  const text = withCandidates(say`See ${listCommand}.`, [
+    say`${option("cluster", "dr/a")} has its writes`,
+    say`${option("key", "a/b --history=c.db")} has the state before`,
+  ]);
   const world = new SearchingWorld("StartEmpty");
-  world.result = { state: "failed", report: { ...failure("AmbiguousSource"), message } };
+  const report = { ...failure("AmbiguousSource"), ...messageField(text) };
+  world.result = { state: "failed", report };
   run(world);
-  const said =
-    "Use source.location.cluster: dr/a, or insist with source.history: h1 or source.location.key: a/b.db. See kubectl quoin backup list, not --cluster-id.";
+  const said = [
+    "See kubectl quoin backup list.",
+    "Nothing was restored; spec.bootstrap.restore may be changed.",
+    "- source.location.cluster: dr/a has its writes",
+    "- source.location.key: a/b --history=c.db has the state before",
+  ].join("\n");
   assert.ok(world.problem.includes(said), world.problem);
   assert.deepEqual([world.volumes.size, world.cluster.status?.startedEmpty], [0, undefined]);
 });
@@ -156,7 +166,7 @@ test("the warnings of the lookup and of the seed Job become Events, and the last
       return warning?.message ?? [];
     });
     assert.deepEqual(warnings.flat(), ["Cannot list.", ofSeed]);
-    const notes = [...new Set(["Cannot list", ofSeed.slice(0, -1)])].join(". ");
+    const notes = [...new Set(["Cannot list", ofSeed.slice(0, -1)])].join(".\n");
     const { message = "" } = world.cluster.status?.transition ?? {};
     assert.ok(message.endsWith(`the same on all\n${notes}.`), message);
   }

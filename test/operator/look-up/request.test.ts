@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
+import { messageField } from "../../../src/backup/report.ts";
+import { option, say } from "../../../src/backup/wording.ts";
 import {
   annotationTemplate,
   buildSeedJob,
@@ -187,7 +189,7 @@ test("an encrypted file without a private key fails with the Job's list of recip
   const { status } = later(1, {
     report: { ...failure("KeyMissing"), message: "It is for age1x." },
   });
-  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: It is for age1x\n/);
+  assert.match(`${status.phase} ${status.message}`, /^Failed KeyMissing: .*\nIt is for age1x\.\n/);
   assert.equal(
     (await observe(request({ source, ...keysOf("k") }), target)).resolution?.kind,
     "found",
@@ -362,7 +364,8 @@ test("a refused target and an old image fail the request before its safety backu
   const source = { location: storage, targetRevision: 5, history: "h1" };
   const { command, later } = await begin(request({ source }), target);
   assert.deepEqual(targetIn(command), { targetRevision: 5, history: "h1" });
-  const unavailable = { ...failure("TargetUnavailable"), message: "Try 10:00, or set --history." };
+  const advice = say`Try 10:00, or set ${option("history")}.`;
+  const unavailable = { ...failure("TargetUnavailable"), ...messageField(advice) };
   for (const [report, outcome] of [
     [unavailable, /Try 10:00, or set source.history\.\nNothing/],
     [oldRefusal("Unknown option '--history'"), /ImageTooOld: .*spec.version/s],

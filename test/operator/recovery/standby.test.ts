@@ -6,16 +6,14 @@ import { Registry } from "prom-client";
 import { seededRandom } from "../../../rigs/random.ts";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import { type StandbyStatus, standbyStatusMessage } from "../../../src/backup/index.ts";
+import { option, say } from "../../../src/backup/wording.ts";
 import { ClusterMetrics } from "../../../src/operator/cluster/metrics.ts";
 import { bootstrapRequest, digestOf } from "../../../src/operator/cluster/objects/index.ts";
 import {
   type Observed,
   promotionWarning as warningFor,
 } from "../../../src/operator/cluster/observe/index.ts";
-import {
-  observeStandby,
-  reportFacts,
-} from "../../../src/operator/cluster/observe/recovery/standby.ts";
+import { observeStandby } from "../../../src/operator/cluster/observe/recovery/standby.ts";
 import type { Step } from "../../../src/operator/cluster/plan/index.ts";
 import type { KubeApi } from "../../../src/operator/runtime/index.ts";
 import {
@@ -54,7 +52,7 @@ class StandbyWorld extends World {
     const { report, promote, reportedAt = this.now } = this;
     const job = [...this.jobs.values()].find(({ done }) => !done);
     const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
-    const standby = job && { pod, ...(report && { ...reportFacts(report), reportedAt }) };
+    const standby = job && { pod, ...(report && { report, reportedAt }) };
     const promotionWarning = warningFor(this.cluster, this.schedules);
     return { ...super.observe(), promotionWarning, ...(standby && { standby }) };
   }
@@ -283,14 +281,14 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.reportedAt = world.now;
   world.nowMs += 301_000;
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: .*no status/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*\n.*no status/);
   world.reportedAt = undefined;
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
-  assert.match(world.says("Ready"), /^False StandbyFailing: No such bucket\n.* logs/);
+  assert.match(world.says("Ready"), /^False StandbyFailing: .*\nNo such bucket\.\n.* logs/);
   world.report = { state: "Following", problem: "HashKV differs.", replayedTime, source: "Live" };
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: HashKV differs/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*\nHashKV differs/);
   assert.match(world.says("Ready"), /^False/);
   world.report = undefined;
   run(world);
@@ -315,8 +313,8 @@ test("the status comes from the running pod's last line, without what the defini
   ] as Pod[];
   assert.deepEqual(await observeStandby(pods, { api, signal: new AbortController().signal }), {
     pod: { name: "new", uid: "u" },
-    report: { ...kept, problem: "Use source.history: h2." },
-    offersHistory: true,
+    // An image of 0.16 sends only the text.
+    report: { ...kept, problem: "Use --history=h2." },
     reportedAt: "then",
   });
 });
@@ -349,7 +347,8 @@ test("a side of a pair is told how it can use source.history", async (t) => {
   await pair.settle();
   const site = pair.site("ns/b");
   const observe = site.observe.bind(site);
-  const told = reportFacts({ state: "Following", problem: "Set source.history: h2." });
+  const problem = say`Set ${option("history", "h2")}.`;
+  const told = { report: { state: "Following", problem: "Set source.history: h2." }, problem };
   t.mock.method(site, "observe", () => ({
     ...observe(),
     standby: { ...observe().standby, ...told },

@@ -1,15 +1,11 @@
 /** The layout of messages, and the rules that the models check on them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HistoryChoice } from "../../../src/backup/standby/history-choice.ts";
-import { noticeOf } from "../../../src/backup/standby/history-choice.ts";
-import { reportFacts } from "../../../src/operator/cluster/observe/recovery/standby.ts";
 import {
   advise,
   commandRemedy,
   editRemedy,
   explain,
-  inResourceTerms,
   manualRemedy,
   prefixed,
   render,
@@ -109,17 +105,4 @@ test("the models notice each broken rule", () => {
     ["it is down\n- Wait\n- Wait", /twice/],
   ] as const)
     assert.match(brokenRule(message) ?? "", rule);
-});
-
-test("a standby's report of another history is split into its cause and its choices", () => {
-  const others = [{ id: "54c4", stretches: [] }];
-  for (const [choice, ownId] of [
-    [{ diverged: others, unrelated: [] }, "a1"],
-    [{ diverged: [], unrelated: others }, undefined],
-  ] as const) {
-    const problem = inResourceTerms(noticeOf(choice as unknown as HistoryChoice, "a1") ?? "");
-    const { otherHistory } = reportFacts({ state: "Following", problem });
-    assert.deepEqual([otherHistory?.id, otherHistory?.ownId], ["54c4", ownId]);
-    assert.match(otherHistory?.cause ?? "", /history 54c4\. The standby keeps its data\.$/);
-  }
 });

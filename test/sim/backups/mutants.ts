@@ -72,7 +72,7 @@ export const backupMutants: readonly BackupMutant[] = [
     name: "successor-is-ignored",
     breaks: "descent crosses names",
     file: "backup/choice/other-names.ts",
-    find: "if (successors.length > 0) {",
+    find: "if (takeover !== undefined || successors.length > 0) {",
     put: "if (successors.length < 0) {",
     diesOf: /has taken over/,
     seed: "promotions/57",

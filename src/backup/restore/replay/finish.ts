@@ -13,6 +13,7 @@ import type { FoundTarget } from "../../look-up/target.ts";
 import type { RestoreJobOptions } from "../../options.ts";
 import { warningField } from "../../report.ts";
 import type { JobReport, Manifest } from "../../types.ts";
+import { type JobText, joined } from "../../wording.ts";
 import { chooseBump, type KnownRevisions } from "../bump.ts";
 import {
   accessRefusal,
@@ -74,9 +75,9 @@ export interface ReplayedData extends KnownRevisions {
   readonly base: Manifest;
   readonly reached: ReachedPoint;
   /** Sentences for the report's message and its warning. */
-  readonly notes: readonly string[];
+  readonly notes: readonly JobText[];
   /** Sentences for the message alone. */
-  readonly remarks?: readonly string[];
+  readonly remarks?: readonly JobText[];
   /**
    * Set only for a standby: the handover by which it has taken over, or Unplanned if it was
    * promoted without one and may lack writes.
@@ -137,7 +138,7 @@ export async function finishMember(
   ];
   return {
     outcome: "Succeeded",
-    message: sentences.filter(Boolean).join(" "),
+    message: String(joined(sentences)),
     ...warningField([warning, ...notes]),
     manifest,
     uri,

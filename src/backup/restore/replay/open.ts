@@ -107,7 +107,7 @@ export async function openArchive(
       const error = asArchiveError(caught, job.signal);
       if (!isLogBroken(error) && !isOf(error, ["KeyMissing"])) throw error;
       if (isLogBroken(error))
-        error.message += ` The backup ${base.manifest.key} has the state of ${utcText(base.timeMs)}.`;
+        error.add(`The backup ${base.manifest.key} has the state of ${utcText(base.timeMs)}.`);
       problem = error;
     }
   }

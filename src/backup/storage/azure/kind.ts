@@ -1,5 +1,6 @@
 /** Storage in a container of Azure Blob Storage. */
 
+import { option, say } from "../../wording.ts";
 import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud/flags.ts";
 import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
 import type { AzureFields, AzureOptions } from "./options.ts";
@@ -56,19 +57,21 @@ function parse(flag: FlagValue<Flag>): AzureOptions | undefined {
   if (container === undefined) return undefined;
   if (!/^[a-z0-9-]+$/.test(container)) {
     throw invalidFlags(
-      `--azure-container=${container} is no container's name; a folder goes into the prefix`,
+      say`${option("azure-container", container)} is no container's name; a folder goes into the prefix`,
     );
   }
   const storageAccount = flag("azure-storage-account") ?? "";
   if (!/^[a-z0-9]{3,24}$/.test(storageAccount)) {
     throw invalidFlags(
-      `set --azure-storage-account to 3 to 24 small letters and digits; it is "${storageAccount}"`,
+      say`set ${option("azure-storage-account")} to 3 to 24 small letters and digits; it is "${storageAccount}"`,
     );
   }
   const common = commonOptions("azure", flag);
   const path = common.endpoint === undefined ? "" : new URL(common.endpoint).pathname;
   if (container !== storageAccount && path.split("/").includes(container)) {
-    throw invalidFlags(`--azure-endpoint=${common.endpoint} names the container; remove that part`);
+    throw invalidFlags(
+      say`${option("azure-endpoint", common.endpoint)} names the container; remove that part`,
+    );
   }
   const identity = isOn(flag, "azure-inherit-from-azure-ad") && { inheritFromAzureAD: true };
   return { kind: "azure", storageAccount, container, ...common, ...identity };

@@ -1,5 +1,6 @@
 /** What the flags and fields of Google's and Azure's storages have in common. */
 
+import { option, say } from "../../wording.ts";
 import { type FlagValue, invalidFlags, type Mounts, prefixOf } from "../kind.ts";
 import { placeOfCredentials } from "../place.ts";
 
@@ -50,8 +51,7 @@ export function commonOptions<Kind extends string>(
     !(/^https?:\/\/[^@?#]+$/.test(endpoint) && URL.canParse(endpoint))
   ) {
     throw invalidFlags(
-      `--${kind}-endpoint must be a URL such as https://storage.example.com, without a user or a ` +
-        `query; credentials go into ${placeOfCredentials()}`,
+      say`${option(`${kind}-endpoint`)} must be a URL such as https://storage.example.com, without a user or a query; credentials go into ${placeOfCredentials()}`,
     );
   }
   const caFile = flag(`${kind}-ca-file`);
@@ -61,7 +61,7 @@ export function commonOptions<Kind extends string>(
 export function isOn<Name extends string>(flag: FlagValue<Name>, name: NoInfer<Name>): boolean {
   const value = flag(name) ?? "false";
   if (value === "true" || value === "false") return value === "true";
-  throw invalidFlags(`--${name}=${value} is neither true nor false`);
+  throw invalidFlags(say`${option(name, value)} is neither true nor false`);
 }
 
 /** Both services discard an unfinished upload after a week, and neither can end another's safely. */

@@ -135,5 +135,6 @@ function described({ code, advice, transient }: Verdict, what: string, text: str
     .replace(/\?\S+|(?<=\/\/)[^\s/]*@/g, "")
     .replace(/\s+/g, " ")
     .slice(0, 400);
-  return new BackupError(code, `${what}: ${quoted.replace(/\.$/, "")}. ${advice}`, { transient });
+  const summary = `${what}: ${quoted.replace(/\.$/, "")}.`;
+  return new BackupError(code, `${summary} ${advice}`, { transient, summary });
 }

@@ -47,7 +47,10 @@ export function directoryError(
   if (unreachableCodes.has(code)) {
     const advice =
       "Earlier backups are untouched. Check the volume's storage; a retry may succeed.";
-    return new BackupError("DestinationUnreachable", `${what} ${advice}`, { transient: true });
+    return new BackupError("DestinationUnreachable", `${what} ${advice}`, {
+      transient: true,
+      summary: what,
+    });
   }
   return new BackupError("DestinationFailed", `${what} Earlier backups are untouched.`);
 }

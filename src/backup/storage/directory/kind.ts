@@ -1,5 +1,6 @@
 /** Storage in a directory, which on Kubernetes is in a PersistentVolumeClaim. */
 
+import { option, say } from "../../wording.ts";
 import { below, invalidFlags, type StorageKind } from "../kind.ts";
 import type { DirectoryOptions, VolumeFields } from "./options.ts";
 
@@ -24,7 +25,7 @@ export const directory: StorageKind<"pvc", VolumeFields, DirectoryOptions, keyof
     const directory = flag("directory");
     if (directory === undefined) return undefined;
     if (!directory.startsWith("/")) {
-      throw invalidFlags(`--directory=${directory} is not an absolute path`);
+      throw invalidFlags(say`${option("directory", directory)} is not an absolute path`);
     }
     const uri = flag("directory-uri");
     return { kind: "directory", directory, ...(uri && { uri }) };

@@ -1,5 +1,6 @@
 /** Storage in a bucket of Google Cloud Storage. */
 
+import { option, say } from "../../wording.ts";
 import { commonArgs, commonFields, commonOptions, isOn, sweepMs } from "../cloud/flags.ts";
 import { below, type FlagValue, invalidFlags, type StorageKind } from "../kind.ts";
 import type { GcsFields, GcsOptions } from "./options.ts";
@@ -53,14 +54,20 @@ function parse(flag: FlagValue<Flag>): GcsOptions | undefined {
   const bucket = flag("gcs-bucket");
   if (bucket === undefined) return undefined;
   if (!/^[a-z0-9][a-z0-9._-]+$/.test(bucket)) {
-    throw invalidFlags(`--gcs-bucket=${bucket} is no bucket's name; a folder goes into the prefix`);
+    throw invalidFlags(
+      say`${option("gcs-bucket", bucket)} is no bucket's name; a folder goes into the prefix`,
+    );
   }
   const common = commonOptions("gcs", flag);
   if (common.endpoint !== undefined && new URL(common.endpoint).pathname !== "/") {
-    throw invalidFlags(`--gcs-endpoint=${common.endpoint} has a path; give only the server`);
+    throw invalidFlags(
+      say`${option("gcs-endpoint", common.endpoint)} has a path; give only the server`,
+    );
   }
   if (common.endpoint?.endsWith(".storage.googleapis.com")) {
-    throw invalidFlags(`--gcs-endpoint=${common.endpoint} names a bucket; remove the endpoint`);
+    throw invalidFlags(
+      say`${option("gcs-endpoint", common.endpoint)} names a bucket; remove the endpoint`,
+    );
   }
   const identity = isOn(flag, "gcs-gke-environment") && { gkeEnvironment: true };
   return { kind: "gcs", bucket, ...common, ...identity };

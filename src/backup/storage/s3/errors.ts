@@ -115,7 +115,10 @@ export function s3Error(error: unknown, doing: string, place: S3Place): BackupEr
   const what = `${where} could not ${doing}: ${described(error)}.`;
   const { code, transient, advice } =
     objectVerdict(error) ?? regionVerdict(error, place) ?? classify(error);
-  return new BackupError(code, `${what} Earlier backups are untouched. ${advice}`, { transient });
+  return new BackupError(code, `${what} Earlier backups are untouched. ${advice}`, {
+    transient,
+    summary: what,
+  });
 }
 
 /** Whether the same request may succeed a little later. */

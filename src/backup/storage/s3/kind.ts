@@ -1,5 +1,6 @@
 /** Storage in a bucket of AWS S3 or of a compatible server. */
 
+import { option, say } from "../../wording.ts";
 import { below, type FlagValue, invalidFlags, prefixOf, type StorageKind } from "../kind.ts";
 import { checkEndpoint } from "./endpoint.ts";
 import type { S3Fields, S3Options } from "./options.ts";
@@ -84,25 +85,23 @@ function parse(flag: FlagValue<Flag>): S3Options | undefined {
   if (bucket === undefined) return undefined;
   if (/--xa?-s3$/.test(bucket)) {
     throw invalidFlags(
-      `--s3-bucket=${bucket} names a directory bucket (S3 Express One Zone), which lacks the ` +
-        "checksums and the ordered listings that backups need; use a general purpose bucket",
+      say`${option("s3-bucket", bucket)} names a directory bucket (S3 Express One Zone), which lacks the checksums and the ordered listings that backups need; use a general purpose bucket`,
     );
   }
   const prefix = prefixOf("s3", flag("s3-prefix"));
   const endpoint = flag("s3-endpoint");
-  if (endpoint !== undefined) checkEndpoint(endpoint, "--s3-endpoint");
+  if (endpoint !== undefined) checkEndpoint(endpoint, option("s3-endpoint"));
   const region = flag("s3-region");
   const pathStyle = flag("s3-force-path-style");
   if (pathStyle !== undefined && pathStyle !== "true" && pathStyle !== "false") {
-    throw invalidFlags(`--s3-force-path-style=${pathStyle} is neither true nor false`);
+    throw invalidFlags(say`${option("s3-force-path-style", pathStyle)} is neither true nor false`);
   }
   const caFile = flag("s3-ca-file");
   const kmsKeyID = flag("s3-kms-key-id");
   const storageClass = flag("s3-storage-class");
   if (archiveClasses.includes(storageClass?.toUpperCase() ?? "")) {
     throw invalidFlags(
-      `--s3-storage-class=${storageClass} cannot be read back at once, so no backup could be ` +
-        "verified; use a class such as STANDARD_IA or GLACIER_IR",
+      say`${option("s3-storage-class", storageClass)} cannot be read back at once, so no backup could be verified; use a class such as STANDARD_IA or GLACIER_IR`,
     );
   }
   return {

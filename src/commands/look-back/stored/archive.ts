@@ -47,7 +47,7 @@ async function find(target: ArchiveTarget, { choice, history, job }: ArchiveSear
     job,
   );
   assert(resolved !== undefined, "a target is resolved or refused");
-  for (const warning of warnings) job.logger.warn(warning);
+  for (const warning of warnings) job.logger.warn(String(warning));
   return { store, resolved };
 }
 

@@ -3,9 +3,15 @@
  *
  * `ArchiverStatus` explains the fields. This file only checks their types and limits their sizes.
  */
-import { type ArchiverStatus, archiverStatusMessage, type Gap } from "../../../backup/index.ts";
+
+import {
+  type ArchiverStatus,
+  archiverStatusMessage,
+  type Gap,
+  parseWording,
+} from "../../../backup/index.ts";
 import { jsonFields } from "../../../lib/text/json-fields.ts";
-import { inResourceTerms } from "../../types/index.ts";
+import { jobFact } from "../../types/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -27,8 +33,9 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
   const { state, problem, history, lastRevision, gaps, proven, unproven } = logged;
   const { firstRestorableTime, lastRestorableTime, completeTime } = logged;
   const { proofProblem, upkeepProblem, successor } = logged;
+  const upkeep = parseWording(logged["upkeepFacts"]);
   const validGaps = Array.isArray(gaps) ? gaps.slice(0, gapsMax).flatMap(gapOf) : [];
-  const status: Record<keyof ArchiverStatus, unknown> = {
+  const status: Record<Exclude<keyof ArchiverStatus, "upkeepFacts">, unknown> = {
     state: textOf(state, wordMax),
     problem: textOf(problem, textMax),
     history: textOf(history, wordMax),
@@ -42,7 +49,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     turn: epochOf(fieldsOf(logged["turn"])),
     proofProblem: textOf(proofProblem, textMax),
     unproven: textOf(unproven, wordMax),
-    upkeepProblem: textOf(inResourceTerms(textOf(upkeepProblem, textMax) ?? ""), textMax),
+    upkeepProblem: textOf(upkeep ? jobFact(upkeep) : upkeepProblem, textMax),
     successor: successorOf(fieldsOf(successor)),
   };
   // The round trip removes undefined fields. A state or a cause that only a later release knows is

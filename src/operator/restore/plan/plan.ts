@@ -20,9 +20,9 @@ import {
   type EtcdRestoreStatus,
   explain,
   explainStop,
+  hasNote,
   type Message,
   prefixed,
-  render,
   restoredBy,
   sideOf,
   type Transition,
@@ -161,8 +161,8 @@ function mirrorTransition(
   const progressMessage = done
     ? (transition.message ?? "")
     : activityText(observed, cluster, transition);
-  const hasWarning =
-    warning === undefined || render(progressMessage).includes(warning.replace(/\.$/, ""));
+  // The last message of a completed transition repeats its notes.
+  const hasWarning = transition.phase === "Completed" && hasNote(transition, warning ?? "");
   const { message } = explain(progressMessage, !hasWarning && warning);
   const progress = done ? undefined : cluster.status?.progress;
   const more = {

@@ -1,9 +1,53 @@
-/** Turns what a Job says into a message of the operator. */
-import type { BackupErrorCode } from "../../../backup/index.ts";
+/**
+ * Turns what a Job says into a message of the operator. See
+ * src/operator/cluster/plan/DESIGN.md#messages.
+ */
+import {
+  type BackupErrorCode,
+  type JobText,
+  type Span,
+  spansOf,
+  wordingOf,
+} from "../../../backup/index.ts";
 import { upgradeImage } from "../cluster/old-image.ts";
-import { type Explanation, withLines } from "../conditions/message.ts";
-import { advise } from "../conditions/remedy.ts";
-import { inResourceTerms } from "./archive.ts";
+import { type Explanation, type MessageLine, withLines } from "../conditions/message.ts";
+import { advise, manualRemedy } from "../conditions/remedy.ts";
+
+const fields: ReadonlyMap<string, string> = new Map([
+  ["history", "source.history"],
+  ["target-time", "source.targetTime"],
+  ["target-revision", "source.targetRevision"],
+  ["target-index", "source.targetIndex"],
+  ["cluster", "source.location.cluster"],
+  ["key", "source.location.key"],
+  ["lineage", "source.location.lineage"],
+]);
+
+/** An option without a field stays a flag. */
+function asField(span: Span): string {
+  if (typeof span === "string") return span;
+  if ("cli" in span) return span.resource;
+  const field = fields.get(span.option);
+  if (span.value === undefined) return field ?? `--${span.option}`;
+  return field ? `${field}: ${span.value}` : `--${span.option}=${span.value}`;
+}
+
+const inFields = (spans: readonly Span[]): string => spans.map(asField).join("");
+
+/** The whole text as one fact, with fields in place of flags. */
+export const jobFact = (text: JobText): string => inFields(spansOf(text));
+
+/** The text's facts, and its choices. `first` is what the user must do before a field can be set. */
+export function jobLines(text: JobText, first = ""): MessageLine[] {
+  const { facts, choices } = wordingOf(text);
+  const offered = choices.map(({ text, set, loses }) => {
+    if (set === undefined) return advise`${inFields(text)}`;
+    // YAML would read some IDs as numbers.
+    const step = `${first}set ${asField({ option: set.option })} to "${set.value}"`;
+    return advise`${inFields(text)}, ${loses === undefined ? step : manualRemedy(step, loses)}`;
+  });
+  return [inFields(facts), ...offered];
+}
 
 const summaries: Readonly<Record<BackupErrorCode, string>> = {
   InvalidConfig: "a setting of the Job is not valid",
@@ -37,15 +81,15 @@ const summaries: Readonly<Record<BackupErrorCode, string>> = {
 /** A Job's text may be long, and may quote a storage. So the first line comes from its reason. */
 export function failureMessage(report: {
   readonly reason?: string | undefined;
-  readonly message: string;
+  readonly text: JobText;
 }): Explanation {
-  const { reason = "", message } = report;
+  const { reason = "", text } = report;
   if (reason === "ImageTooOld") {
     const upgrade = advise`To go on, ${upgradeImage}`;
-    return withLines("the Job's image is too old", `It said: ${message}`, upgrade);
+    return withLines("the Job's image is too old", `It said: ${jobFact(text)}`, upgrade);
   }
   const summary = Object.hasOwn(summaries, reason)
     ? summaries[reason as BackupErrorCode]
     : "the Job has failed";
-  return withLines(summary, inResourceTerms(message));
+  return withLines(summary, ...jobLines(text));
 }

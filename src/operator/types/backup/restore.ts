@@ -55,3 +55,12 @@ export const cancelledMessage = withLines(
   "Cancelled by spec.cancel",
   "The cluster was not changed",
 );
+
+/** A phase's message has one note a line. */
+export const notesOf = ({ phases }: { readonly phases: readonly PhaseTime[] }): string[] =>
+  phases.flatMap((it) => it.message?.split("\n") ?? []);
+
+export const asNote = (text: string): string => text.replaceAll("\n", " ").replace(/\.$/, "");
+
+export const hasNote = (transition: Parameters<typeof notesOf>[0], text: string): boolean =>
+  notesOf(transition).includes(asNote(text));

@@ -48,7 +48,6 @@ import {
   reasonOf,
   seedProblem,
   seedSourceOf,
-  warningOf,
   withNote,
   withWarning,
 } from "../facts/phases.ts";
@@ -122,7 +121,7 @@ function prepareIncarnation(facts: Facts, transition: Transition, next: Observed
       message,
       expectationOf(transition, report),
     );
-    return withWarning(plan, warningOf(report));
+    return withWarning(plan, report?.warning);
   }
   if (transition.kind === "Recovery") {
     // A recovery never gives up: the survivor's volume is the only copy, and waiting loses nothing.
