@@ -13,19 +13,25 @@ export const identityToRecipient = async (identity: string) => toRecipient(ident
 type Chunks = AsyncIterable<Uint8Array>;
 const whole = async (chunks: Chunks) => Buffer.concat(await Array.fromAsync(chunks));
 
-export class Encrypter {
-  readonly #recipients: (string | { wrapFileKey(key: Uint8Array): unknown })[] = [];
+/** A recipient's stanza is its name here. */
+interface NamingRecipient {
+  wrapFileKey(key: Uint8Array): string[] | Promise<string[]>;
+}
 
-  addRecipient(recipient: string | { wrapFileKey(key: Uint8Array): unknown }): void {
-    this.#recipients.push(recipient);
+export class Encrypter {
+  /** The keyring reads this field of the library. */
+  readonly recipients: NamingRecipient[] = [];
+
+  addRecipient(recipient: string | NamingRecipient): void {
+    const isName = typeof recipient === "string";
+    this.recipients.push(isName ? { wrapFileKey: () => [recipient] } : recipient);
   }
 
   async encrypt(chunks: Chunks): Promise<Uint8Array[]> {
     const plain = await whole(chunks);
     const fileKey = fileKeyOf(plain);
-    for (const recipient of this.#recipients)
-      if (typeof recipient !== "string") recipient.wrapFileKey(fileKey);
-    const names = this.#recipients.filter((it) => typeof it === "string");
+    const names: string[] = [];
+    for (const recipient of this.recipients) names.push(...(await recipient.wrapFileKey(fileKey)));
     return [Buffer.from(`${magic}${names.join()}\n${fileKey}\n`), plain];
   }
 }
