@@ -153,7 +153,7 @@ test(
     await cluster.patch({ version: "0.7.0" });
     assert.equal(
       condition(await cluster.reaches("Degraded", "True"), "Degraded"),
-      "True InvalidSpec",
+      "True ImageTooOld",
     );
     await cluster.patch({ version: null });
     assert.deepEqual(await members(), before);

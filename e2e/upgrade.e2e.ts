@@ -1,12 +1,13 @@
 // Two earlier releases make clusters with their own definitions, operator and image. Then today's definitions
-// and operator take over, and nothing changes for those clusters.
+// and operator take over, and nothing changes for those clusters. Then their members are upgraded, and those
+// of the latest release are rolled back.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { after, before, test } from "node:test";
+import { after, before, type TestContext, test } from "node:test";
 import { firstRelease, latestRelease } from "../rigs/releases.ts";
 import { Client } from "../src/client/index.ts";
-import { resources, type StatefulSet } from "../src/operator/types/index.ts";
+import { isDegrading, resources, type StatefulSet } from "../src/operator/types/index.ts";
 import { upgradeBeforeDefinitions } from "./parts/before-definitions.ts";
 import { keepsGrants, losesGrants, startCompanyIssuer, unlistedSpec } from "./parts/grants.ts";
 import {
@@ -14,6 +15,7 @@ import {
   createNamespace,
   deleteNamespace,
   image,
+  imageSpecOf,
   installRelease,
   leadingOperator,
   loadRelease,
@@ -45,6 +47,7 @@ const latest = clustersOf(latestRelease, "e2e-upgrade-latest");
 const full = new TestCluster(first.namespace, "nearly-full");
 const unlisted = new TestCluster(latest.namespace, "unlisted");
 const clusters = [...first.all, full, ...latest.all];
+const isTooOld = ({ namespace }: TestCluster): boolean => namespace === first.namespace;
 
 const mebibyte = 1 << 20;
 /**
@@ -146,7 +149,7 @@ test(
 
 for (const cluster of clusters) {
   test(
-    `cluster ${cluster.namespace}/${cluster.name} is taken over without a restart, an alarm or a worse condition`,
+    `cluster ${cluster.namespace}/${cluster.name} is taken over without a restart or an alarm, and warns only of an old image`,
     on(cluster, async (t) => {
       await isTakenOver(cluster);
       const user = cluster.name === "auth" ? [`--user=root:${password}`] : [];
@@ -155,6 +158,11 @@ for (const cluster of clusters) {
       assert.equal(await cluster.etcdctl(...user, "put", "after", "accepted"), "OK\n");
       assert.equal(await cluster.etcdctl(...user, "alarm", "list"), "");
       assert.deepEqual(await stateOf(cluster), recorded.get(cluster));
+      const { problems = [] } = (await cluster.get()).status ?? {};
+      assert.deepEqual(
+        problems.filter(isDegrading).map((it) => `${it.severity} ${it.reason}`),
+        isTooOld(cluster) ? ["Warning ImageTooOld"] : [],
+      );
 
       const free = await freeShare(cluster);
       if (cluster === full) t.diagnostic(`${Math.round(100 * free)} % of the volume are free`);
@@ -198,22 +206,69 @@ test(
 );
 
 test(
-  "a switch of TLS upgrades the first release's member, and then goes on, while clients write",
+  "a switch of TLS waits for the upgrade of the first release's member, while clients write",
   on(first.plain, async (t) => {
     const cluster = first.plain;
     await using writers = new Writers(await cluster.access(), "switch/");
     await writers.progress(20);
     await cluster.patch({ tls: { client: { mode: "Operator", allowPlaintext: true } } });
-    await cluster.statusShows("client TLS", ({ tls }) => tls?.client === "Operator");
-    const { status } = await cluster.settled(1);
-    assert.deepEqual([status?.image, status?.upgradeImage], [image, undefined]);
-    for (const { spec } of await cluster.pods()) assert.equal(spec?.containers[0]?.image, image);
-    assert.equal(await cluster.etcdctl("get", "before"), "before\nkept\n");
+    await cluster.statusReaches("the switch to wait", ({ conditions = [] }) =>
+      conditions.some(({ reason }) => reason === "SwitchingTLS"),
+    );
+    assert.deepEqual((await stateOf(cluster)).pods, recorded.get(cluster)?.pods);
+    await cluster.patch({ image: imageSpecOf(image) });
+    await cluster.statusReaches("client TLS", ({ tls }) => tls?.client === "Operator");
+    await runs(cluster, 1, image);
     await writers.progress(20);
     t.diagnostic(await writers.stop());
     await writers.assertNothingLost();
   }),
 );
+
+test(
+  "the first release's members are upgraded one at a time, and cannot go back",
+  on(first.secure, async (t) => {
+    const cluster = first.secure;
+    await roll(cluster, image, t);
+    const upgraded = await stateOf(cluster);
+    await cluster.patch({ image: { tag: "0.15.0" } });
+    assert.equal(
+      condition(await cluster.reaches("Degraded", "True"), "Ready"),
+      "False ImageTooOld",
+    );
+    await cluster.patch({ image: imageSpecOf(image) });
+    await runs(cluster, 3, image);
+    assert.deepEqual((await stateOf(cluster)).pods, upgraded.pods);
+  }),
+);
+
+test(
+  "the latest release's members are upgraded, and rolled back",
+  on(latest.secure, async (t) => {
+    await roll(latest.secure, image, t);
+    await roll(latest.secure, images.get(latest) ?? "", t);
+  }),
+);
+
+/** Gives three members another image while clients write. */
+async function roll(cluster: TestCluster, wanted: string, t: TestContext): Promise<void> {
+  await using writers = new Writers(await cluster.access(), `${wanted}/`);
+  await writers.progress(20);
+  await cluster.patch({ image: imageSpecOf(wanted) });
+  await runs(cluster, 3, wanted);
+  await writers.progress(20);
+  t.diagnostic(await writers.stop());
+  await writers.assertNothingLost();
+}
+
+/** Waits until all members run this image, with their data and without the warning of an old image. */
+async function runs(cluster: TestCluster, replicas: number, wanted: string): Promise<void> {
+  await cluster.statusReaches(`image ${wanted}`, (it) => it.image === wanted);
+  await cluster.settled(replicas);
+  await cluster.reaches("Degraded", "False");
+  for (const { spec } of await cluster.pods()) assert.equal(spec?.containers[0]?.image, wanted);
+  assert.equal(await cluster.etcdctl("get", "before"), "before\nkept\n");
+}
 
 async function create(cluster: TestCluster, replicas: number, spec: object = {}): Promise<void> {
   await cluster.apply({ replicas, storage: { size: "1Gi" }, ...spec });
@@ -289,7 +344,7 @@ async function stateOf(cluster: TestCluster) {
     defaultQuotaBytes: status?.defaultQuotaBytes,
     tls: [status?.tls?.client, status?.tls?.peer],
     conditions: (status?.conditions ?? [])
-      .filter(({ type }) => type === "Available" || type === "Degraded")
+      .filter(({ type }) => type === "Available" || (type === "Degraded" && !isTooOld(cluster)))
       .map((it) => `${it.type} ${it.status} ${it.reason} since ${it.lastTransitionTime}`)
       .sort(),
     sets: sets.map(({ metadata: { uid, generation }, spec }) => ({ uid, generation, spec })),

@@ -12,6 +12,7 @@ import {
   condition,
   execute,
   image,
+  imageSpecOf,
   kubectl,
   kubectlQuoin,
   on,
@@ -90,17 +91,13 @@ const pinned = new TestCluster(namespace, "pinned");
 test(
   "a new cluster with the previous release's image starts no member, until it gets the present one",
   on(pinned, async () => {
-    const named = (reference: string) => {
-      const [, repository, tag] = /^(.*):([^:]*)$/.exec(reference) ?? [];
-      return { image: { repository, tag } };
-    };
-    const old = named(await loadRelease(latestRelease));
+    const old = { image: imageSpecOf(await loadRelease(latestRelease)) };
     const auth = { enabled: true };
     await pinned.apply({ replicas: 1, storage, tls: modes("Operator"), auth, ...old });
     assert.match(await authBlock(pinned), /Quoin 0\.17 or later/);
     assert.deepEqual(await pinned.pods(), []);
     await using stranger = new Stranger(pinned);
-    await pinned.patch(named(image));
+    await pinned.patch({ image: imageSpecOf(image) });
     await pinned.reaches("Ready", "True");
     await stranger.wasRefusedBy(1);
     await pinned.delete();

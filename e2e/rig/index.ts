@@ -27,7 +27,7 @@ export {
   removeOperator,
 } from "./operator.ts";
 export { freeze, killProcess, processOf } from "./processes.ts";
-export { installRelease, loadRelease } from "./releases.ts";
+export { imageSpecOf, installRelease, loadRelease } from "./releases.ts";
 export { RestartRecord } from "./restart-record.ts";
 export { Restores } from "./restores.ts";
 export { TestS3 } from "./s3.ts";

@@ -16,7 +16,13 @@ export async function loadRelease(commit: string): Promise<string> {
   return reference;
 }
 
-/** The operator serves only `namespace`. */
+/** The value of spec.image for an image's reference. */
+export function imageSpecOf(reference: string): { repository: string; tag: string } {
+  const colon = reference.lastIndexOf(":");
+  return { repository: reference.slice(0, colon), tag: reference.slice(colon + 1) };
+}
+
+/** The operator serves only `namespace`, which may be a list with commas. */
 export async function installRelease(
   commit: string,
   image: string,

@@ -31,6 +31,7 @@ const rounds = [
  * build beside busy pods can take longer than a test allows a command.
  */
 const commitsByFile: Readonly<Record<string, readonly string[]>> = {
+  "e2e/pairs/upgrade.e2e.ts": [latestRelease],
   "e2e/upgrade.e2e.ts": [firstRelease, latestRelease],
   "e2e/users.e2e.ts": [latestRelease],
 };

@@ -158,6 +158,15 @@ export class Trial {
     if (site.cluster.spec.pair) this.pair.apply(side, emergencyField(site));
   }
 
+  /** The default image turns out to be too old, as after an upgrade of the operator alone. */
+  runOldImage(): void {
+    for (const site of this.pair.sites.values()) site.versionsByTag.set("1.0.0", "0.15.0");
+  }
+
+  nameOldVersion(side: Side): void {
+    this.pair.apply(side, { version: "0.15.0" });
+  }
+
   revert(): void {
     const { from = plain, edit } = this.#operation;
     if (edit) this.#apply(from);
@@ -310,12 +319,14 @@ export function playSeed(seed: number): Promise<void> {
   const pick: Pick = <T>(choices: readonly T[]) => choices[random.below(choices.length)] as T;
   const operation = pick([...Object.keys(operations), "switching over", "switching over"]);
   return play(`seed ${seed}, ${operation}`, operation, async (trial) => {
+    if (seed % 10 === 7) trial.runOldImage();
     for (const phasesMax of [14, 5]) {
       for (let left = random.below(phasesMax); left > 0; left--)
         if (!(await trial.nextPhase())) trial.pair.pass(30);
       trial.inject(pick(Object.keys(faults)), pick(trial.sides));
     }
     if (random.below(4) === 0) await trial.promoteBeforeSync(random.below(8));
+    if (seed % 10 === 2) trial.nameOldVersion(pick(trial.sides));
     if (seed % 4 === 0) for (const side of trial.sides) trial.setStepField(side);
     // Each side may take the pair back from the other, so a user who always does that never ends.
     let returnsLeft = 2;

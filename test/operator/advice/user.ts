@@ -22,6 +22,8 @@ export interface Offer {
   readonly remedy: Remedy;
 }
 
+const newestVersion = "3.0.0";
+
 /** As a merge patch does. */
 function merged(target: unknown, patch: unknown): unknown {
   if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
@@ -81,6 +83,7 @@ export class User {
     }
     if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack;
     if (remedy.repair === "Manual") return false;
+    if (remedy.repair === "UpgradeImage") return site.cluster.spec.version !== newestVersion;
     if (remedy.repair === "RunPod") return site.podsMax === 0;
     if (remedy.repair !== "FixJob" || site.bucket.isDown) return true;
     // The user removes only an obstacle that the status names.
@@ -98,6 +101,8 @@ export class User {
     if (remedy.loses) this.accepted.push(remedy.loses);
     if (remedy.kind === "Edit") this.#apply(site, edited(site, remedy.set));
     else if (remedy.kind === "Command") await this.#run(remedy.args);
+    else if (remedy.repair === "UpgradeImage")
+      this.#apply(site, edited(site, { "spec.version": newestVersion }));
     else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
     else if (remedy.repair === "FixJob" && site.bucket.isDown) site.bucket.isDown = false;
     else if (remedy.repair === "FixJob") site.podObstacle = undefined;

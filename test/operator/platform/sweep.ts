@@ -146,6 +146,8 @@ export function playSeed(seed: number): string[] {
   const random = seededRandom(seed);
   const pick: Pick = <T>(choices: readonly T[]) => choices[random.below(choices.length)] as T;
   const world = drawPlatform(pick);
+  // An image that is too old must cost no repair. "A new version" upgrades it.
+  if (seed % 10 === 7) world.versionsByTag.set("1.0.0", "0.15.0");
   const operator = new Operator(world);
   try {
     operator.settle();
