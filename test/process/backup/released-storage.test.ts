@@ -5,7 +5,11 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import {
+  generateHybridIdentity,
+  generateX25519Identity,
+  identityToRecipient,
+} from "age-encryption";
 import { lacksHistory, type Program, quoin, released } from "../../../rigs/members/member.ts";
 import { seededRandom } from "../../../rigs/random.ts";
 import { latestRelease, releases, releasesFrom } from "../../../rigs/releases.ts";
@@ -118,10 +122,11 @@ for (const commit of releasesFrom("0.3")) {
   });
 }
 
-/** The flags that encrypt to a new key, and those that decrypt with it. */
-async function newKey(folder: string): Promise<{ encrypt: string; decrypt: string }> {
-  const identity = await generateX25519Identity();
-  const file = join(folder, "identity");
+/** The flags that encrypt to the key, and those that decrypt with it. */
+async function flagsOf(
+  identity: string,
+  file: string,
+): Promise<{ encrypt: string; decrypt: string }> {
   writeFileSync(file, identity, { mode: 0o600 });
   return {
     encrypt: `--encrypt-to=${await identityToRecipient(identity)}`,
@@ -142,14 +147,16 @@ for (const [from, to] of directions) {
     await using folder = await tempDir();
     const writer = from === undefined ? quoin : released(folder.path, from);
     const reader = to === undefined ? quoin : released(folder.path, to);
-    const { encrypt, decrypt } = await newKey(folder.path);
-    {
+    const classic = await flagsOf(await generateX25519Identity(), join(folder.path, "classic"));
+    const postQuantum = await flagsOf(await generateHybridIdentity(), join(folder.path, "hybrid"));
+    for (const { encrypt, decrypt } of [classic, postQuantum]) {
       await using site = await Site.start(writer);
       const key = await commandsOf(site, writer).save("a", 9, encrypt);
       assert.match(key, /\.age$/);
       await commandsOf(site, reader).restores("a", `--key=${key} ${decrypt}`);
     }
 
+    const { encrypt, decrypt } = classic;
     await using cluster = await startCluster(1, withV2, writer);
     await using archiver = new Archiver([...cluster.flags, encrypt], {}, writer.command[1]);
     await archiver.complete();
@@ -158,8 +165,9 @@ for (const [from, to] of directions) {
     const wanted = await stateOf(cluster.members[0]!);
     await archiver.stop("SIGTERM");
     const seed = await newSeed(cluster);
+    const flags = [...seed.flags, "--cluster=ns/c", "--revision-bump=0"];
     const restore = (...more: string[]) =>
-      startJobOf(reader.command[1]!, {}, "restore", ...seed.flags, "--cluster=ns/c", ...more).ended;
+      startJobOf(reader.command[1]!, {}, "restore", ...flags, ...more).ended;
     assert.notEqual((await restore()).code, 0, "the archive opens without its key");
     const { code, log } = await restore(decrypt);
     assert.equal(code, 0, log);
