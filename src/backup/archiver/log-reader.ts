@@ -131,7 +131,7 @@ export class LogReader {
         }
         this.isUnsupported = refusalOf(error) === "Unsupported";
         this.problem = this.isUnsupported
-          ? "The members cannot send their log. They run etcd or a Quoin before 0.3; upgrade them."
+          ? "The members cannot send their log. If they run etcd, move them to Quoin. Otherwise upgrade them."
           : problemOf(error);
       }
       await sleepUnlessAborted(this.#pauseMs, this.#signal);
@@ -259,7 +259,7 @@ export class LogReader {
       if (leader === undefined) throw noLeader();
       if (holds.ofLeader === undefined) {
         throw new Error(
-          `The leader at ${leader.endpoint} has not said whether it holds the archived log. If it runs etcd or a Quoin before 0.3, upgrade it.`,
+          `The leader at ${leader.endpoint} has not said whether it holds the archived log. If it runs etcd, move it to Quoin.`,
         );
       }
       this.#throwWhileWaiting(survey, haveAllAnswered);

@@ -87,7 +87,7 @@ export async function withRecord<T>(
       if (!isTransient && !isOf(error, ["DestinationFailed"])) throw error;
       const result = await failed(
         refusalOf(error) === "Unsupported"
-          ? "The members cannot hand over. They run etcd or a Quoin before 0.5; upgrade them."
+          ? "The members cannot hand over. If they run etcd, move them to Quoin. Otherwise upgrade them."
           : (error as Error).message,
       );
       if (result !== undefined) return result;
