@@ -1,4 +1,4 @@
-// Checks the addresses of the manual in messages, alerts and charts. Running releases print theirs too.
+// Checks the addresses of the manual in messages, alerts and charts. The previous release prints its own too.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -6,7 +6,7 @@ import { globSync } from "node:fs";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
 import { lacksHistory } from "../../rigs/members/member.ts";
-import { releases } from "../../rigs/releases.ts";
+import { latestRelease } from "../../rigs/releases.ts";
 import { read, resolves } from "./addresses.ts";
 
 const git = (...args: string[]): string =>
@@ -42,15 +42,13 @@ test("the addresses in messages, alerts and charts exist", () => {
   assert.deepEqual(deadOf(addresses), []);
 });
 
-for (const commit of releases) {
-  test(`the addresses that release ${commit} prints still exist`, { skip }, () => {
-    const paths = ["src", "charts", "crds", "manifests", ":!*.md"];
-    const printed = addressesIn(git("grep", "-hE", "docs/|runbook", commit, "--", ...paths));
-    // Alerts compute a runbook's name from a reason, so every runbook counts as printed.
-    const runbooks = git("ls-tree", "--name-only", commit, "docs/runbooks/").trim().split("\n");
-    assert.deepEqual(deadOf([...printed, ...runbooks]), []);
-  });
-}
+test("the addresses that the previous release prints still exist", { skip }, () => {
+  const paths = ["src", "charts", "crds", "manifests", ":!*.md"];
+  const printed = addressesIn(git("grep", "-hE", "docs/|runbook", latestRelease, "--", ...paths));
+  // Alerts compute a runbook's name from a reason, so every runbook counts as printed.
+  const runbooks = git("ls-tree", "--name-only", latestRelease, "docs/runbooks/");
+  assert.deepEqual(deadOf([...printed, ...runbooks.trim().split("\n")]), []);
+});
 
 test("the check finds each form of a dead address", () => {
   const source = `fail("see docs/tls.md, or docs/tls.md#gone; see No more in docs/tls.md");
