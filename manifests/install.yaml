@@ -3673,7 +3673,7 @@ spec:
                 quotas:
                   description: >-
                     Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes stay. The first quota
-                    ends the live way back to etcd for good, and limits a rollback (docs/upgrade.md#roll-back).
+                    ends the live way back to etcd for good.
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: map

@@ -827,8 +827,7 @@ export interface RepairOptions {
 
 /**
  * Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes stay.
- * The first quota ends the live way back to etcd for good, and limits a rollback
- * (docs/upgrade.md#roll-back). `prefix` and `eachChild` name a rule.
+ * The first quota ends the live way back to etcd for good. `prefix` and `eachChild` name a rule.
  */
 export interface PrefixQuota {
   /** The keys that the limits apply to. */
@@ -1146,8 +1145,7 @@ export interface EtcdClusterSpec {
   readonly repair?: RepairOptions;
   /**
    * Limits on the live data under key prefixes. Quotas that were set by hand for other prefixes
-   * stay. The first quota ends the live way back to etcd for good, and limits a rollback
-   * (docs/upgrade.md#roll-back).
+   * stay. The first quota ends the live way back to etcd for good.
    */
   readonly quotas?: readonly PrefixQuota[];
   /**
