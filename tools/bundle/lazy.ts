@@ -32,3 +32,6 @@ export const lazyModules = (filter: RegExp): Plugin => ({
 
 /** The parser of src/trust, which is needed only for a chain that OpenSSL refuses. */
 export const lazyCertificateParser: Plugin = lazyModules(/^\.\/certificate\.ts$/);
+
+/** The decoder of src/lib/text, which is needed only for a file or for standard input. */
+export const lazyTextDecoder: Plugin = lazyModules(/^@exodus\//);

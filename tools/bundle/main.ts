@@ -8,7 +8,7 @@ import { isBuiltin } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type BuildOptions, build, type Plugin } from "esbuild";
-import { lazyCertificateParser, lazyModules } from "./lazy.ts";
+import { lazyCertificateParser, lazyModules, lazyTextDecoder } from "./lazy.ts";
 import { inOneScope } from "./one-scope.ts";
 import { etcdctlFiles, serverFiles } from "./program.ts";
 import { requireKoffi } from "./require-koffi.ts";
@@ -50,7 +50,7 @@ const serverAsScript: Plugin = {
 
 async function bundleAll(folder: string, packages: "bundle" | "external"): Promise<void> {
   // An import of an external package moves to the top of its chunk, even from a lazy module.
-  const lazyPackages = packages === "external" ? [lazyModules(/^@(peculiar|exodus)\//)] : [];
+  const lazyPackages = packages === "external" ? [lazyModules(/^@peculiar\//)] : [];
   await build({
     ...common,
     entryPoints: {
@@ -63,7 +63,7 @@ async function bundleAll(folder: string, packages: "bundle" | "external"): Promi
     splitting: true,
     packages,
     keepNames: true,
-    plugins: [lazyHttp, serverAsScript, lazyCertificateParser, ...lazyPackages],
+    plugins: [lazyHttp, serverAsScript, lazyCertificateParser, lazyTextDecoder, ...lazyPackages],
     external: ["rocksdb-native", ...addons],
     banner: {
       // The banner starts every chunk, so it needs a name that no source file uses.
@@ -87,7 +87,7 @@ const requireRocksAddon: Plugin = {
 
 /** Modules that a member may never need. The last two are parts of prom-client. */
 const seldomUsed =
-  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@exodus\/.+|@node-rs\/(bcrypt|xxhash)|\.\/lib\/(pushgateway|cluster))$/;
+  /^(node:(https|tls|zlib|dns|dns\/promises)|yaml|@node-rs\/(bcrypt|xxhash)|\.\/lib\/(pushgateway|cluster))$/;
 
 /** The loader reads a script as latin1. esbuild escapes other characters, but not in regular expressions. */
 function escapeToAscii(path: string): void {
@@ -113,6 +113,7 @@ async function bundleServer(folder: string, packages: "bundle" | "external"): Pr
     plugins: [
       lazyModules(seldomUsed),
       lazyCertificateParser,
+      lazyTextDecoder,
       requireKoffi,
       requireRocksAddon,
       embedThread,
@@ -140,7 +141,7 @@ async function bundleEtcdctl(folder: string): Promise<void> {
   const { metafile } = await build({
     ...common,
     ...entry,
-    plugins: [...plugins, lazyCertificateParser, lazyModules(/^@exodus\//)],
+    plugins: [...plugins, lazyCertificateParser, lazyTextDecoder],
     outfile,
     format: "cjs",
     minifySyntax: true,

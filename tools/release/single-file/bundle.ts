@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { root } from "../../../rigs/checkout.ts";
-import { lazyCertificateParser } from "../../bundle/lazy.ts";
+import { lazyCertificateParser, lazyTextDecoder } from "../../bundle/lazy.ts";
 import { requireKoffi } from "../../bundle/require-koffi.ts";
 import { embedThread } from "../../bundle/thread.ts";
 
@@ -75,7 +75,14 @@ export async function bundle(entry: string, cpu: string, outfile: string): Promi
     banner: { js: '"use strict";' },
     // An embedded script with a code cache cannot call import().
     supported: { "dynamic-import": false },
-    plugins: [embedAddons, requireKoffi, embedThread, quoinAsMain, lazyCertificateParser],
+    plugins: [
+      embedAddons,
+      requireKoffi,
+      embedThread,
+      quoinAsMain,
+      lazyCertificateParser,
+      lazyTextDecoder,
+    ],
     metafile: true,
     logLevel: "warning",
   });
