@@ -227,8 +227,7 @@ export class Operator {
       await this.#gate.untilOpen(signal);
       if (key === undefined || signal.aborted) return;
       const { controller, namespace, name } = this.#parse(key);
-      const wait = this.#waits.get(key) ?? new Wait(this.#context, "earlier");
-      this.#waits.set(key, wait);
+      const wait = this.#waits.getOrInsertComputed(key, () => new Wait(this.#context, "earlier"));
       this.#reconciling.set(key, this.#deps.clock.nowMs());
       try {
         const result = await reconcile(controller, namespace, name, wait, this.#context, signal);

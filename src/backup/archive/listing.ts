@@ -60,8 +60,7 @@ export async function listInto(
   for await (const object of destination.list(folder, range)) {
     const id = historyOfKey(prefix, object.key);
     if (id === undefined) continue;
-    const group = listing.get(id) ?? noObjects();
-    listing.set(id, group);
+    const group = listing.getOrInsertComputed(id, noObjects);
     const segment = parseSegment(object);
     const proof = parseProofName(object.key);
     if (segment) group.segments.push(segment);

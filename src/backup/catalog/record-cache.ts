@@ -28,9 +28,8 @@ export function cachedReads<T>(
   folder: string,
   listed: ReadonlySet<string>,
 ): CachedRead<T> {
-  const folders = caches.get(destination) ?? new Map<string, Map<string, CachedRecord>>();
-  const records = folders.get(folder) ?? new Map<string, CachedRecord>();
-  caches.set(destination, folders.set(folder, records));
+  const folders = caches.getOrInsert(destination, new Map());
+  const records = folders.getOrInsert(folder, new Map());
   for (const key of records.keys()) if (!listed.has(key)) records.delete(key);
   return async (object, read) => {
     // Without a time, a replacement would not show. A hidden version needs a permission of its own.

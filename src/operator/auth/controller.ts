@@ -157,8 +157,7 @@ export class AuthController implements KindController<EtcdCluster> {
   }
 
   #memory({ metadata: { namespace, name } }: EtcdCluster): AuthMemory {
-    const memory = this.#memories.get(`${namespace}/${name}`) ?? new AuthMemory();
-    this.#memories.set(`${namespace}/${name}`, memory);
+    const memory = this.#memories.getOrInsert(`${namespace}/${name}`, new AuthMemory());
     return memory;
   }
 

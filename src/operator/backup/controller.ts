@@ -212,8 +212,7 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
     live = this.#options.api,
   ): Promise<ObservedSchedule> {
     const { defaultImage, clock, platform } = this.#options;
-    const memory = this.#memories.get(keyOf(schedule)) ?? {};
-    this.#memories.set(keyOf(schedule), memory);
+    const memory = this.#memories.getOrInsert(keyOf(schedule), {});
     const context = { api, live, memory, defaultImage, nowMs: clock.wallMs(), signal };
     const observed = await observeSchedule(schedule, context);
     if (observed.cluster !== undefined) return observed;

@@ -186,8 +186,7 @@ export function showEndedBackup(
 ): void {
   const { phase, startTime, completionTime, artifact, reason = "Failed" } = status;
   const key = seriesKey(labels);
-  const shown = metrics.shown.get(key) ?? { newestEndMs: 0, failureReasons: new Set() };
-  metrics.shown.set(key, shown);
+  const shown = metrics.shown.getOrInsert(key, { newestEndMs: 0, failureReasons: new Set() });
   if (phase !== "Succeeded") {
     shown.failureReasons.add(reason);
     metrics.failures.inc({ ...labels, reason });
