@@ -17,6 +17,8 @@ const sharedWords: Record<string, readonly string[]> = {
   "peer/pipeline.ts": ["cannot process message from removed member"],
   "server/cluster/forward-promote.ts": ["in sync"],
   "server/peer-routes.ts": ["etcdserver: "],
+  // The words of Go's pflag, which Quoin's programs must print as etcd's do.
+  "operator/cluster/observe/workloads/reduce.ts": ["unknown flag: "],
   // The line by which `quoin past` names its port. It is a protocol between releases.
   "plugin/undo/past-job.ts": ["serving the past on port"],
   // The labels of PEM.
@@ -57,6 +59,7 @@ const readersOfOthers: Record<string, readonly string[]> = {
   "Node and the C library": ["cli/exit.ts", "lib/caught.ts", "lib/old-library.ts"],
   OpenSSL: ["lib/network/connection-failure.ts", "trust/accept.ts"],
   RocksDB: ["assembly/disk/data-folder.ts", "storage/backend/damage.ts"],
+  "pflag's refusal of a flag": ["operator/cluster/observe/workloads/reduce.ts"],
   "the library of age": ["backup/encryption/keyring.ts"],
   "the protocol of etcd and gRPC": ["commands/undo/writer.ts", "server/peer-routes.ts"],
   "an escape or a path, and no word": [
@@ -65,12 +68,6 @@ const readersOfOthers: Record<string, readonly string[]> = {
     "rpc/client/response-head.ts",
   ],
 };
-
-/** Files that still have a pattern over our own sentences. Add none. */
-const notDoneYet: readonly string[] = [
-  "operator/cluster/observe/workloads/reduce.ts",
-  "plugin/promote.ts",
-];
 
 /** A regular expression, or a text that code searches for or compares with. */
 interface Pattern {
@@ -232,7 +229,6 @@ function none(faults: string[]): void {
 test("no pattern has the words of a string that src writes", () => {
   none(
     shared
-      .filter(({ file }) => !notDoneYet.includes(file))
       .filter(({ file, text }) => !sharedWords[file]?.includes(text))
       .map(({ file, text }) => `src/${file}: looks for "${text}". Give it a field to read`),
   );
@@ -241,7 +237,6 @@ test("no pattern has the words of a string that src writes", () => {
 test("only the messages of other programs are searched", () => {
   none(
     sources.searches
-      .filter(({ file }) => !notDoneYet.includes(file))
       .filter(({ file }) => !readers.includes(file))
       .map(({ file, text }) => `src/${file}: ${text}: read a field, or list whose message it is`),
   );
