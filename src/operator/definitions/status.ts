@@ -17,7 +17,8 @@ const roundMs = 2_000;
 
 type OwnObject = KubeObject<unknown, { readonly conditions?: readonly object[] }>;
 
-interface StatusOptions extends Pick<ReconcileContext, "api" | "claims" | "events" | "logger"> {
+interface WaitingStatusOptions
+  extends Pick<ReconcileContext, "api" | "claims" | "events" | "logger"> {
   readonly gate: DefinitionGate;
   readonly clock: Clock;
   readonly cached: (resource: Resource) => readonly KubeObject[];
@@ -25,11 +26,11 @@ interface StatusOptions extends Pick<ReconcileContext, "api" | "claims" | "event
 }
 
 export class WaitingStatus {
-  readonly #options: StatusOptions;
+  readonly #options: WaitingStatusOptions;
   /** Cached objects with hidden fields. They are read again only after they have changed. */
   readonly #hiding = new WeakSet<KubeObject>();
 
-  constructor(options: StatusOptions) {
+  constructor(options: WaitingStatusOptions) {
     this.#options = options;
   }
 
