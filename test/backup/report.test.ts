@@ -42,6 +42,11 @@ test("encodeReport() keeps a report within what Kubernetes keeps, and it can be 
   }
 });
 
+test("a report lists the feature without which the operator of 0.16 starts a side unclaimed", () => {
+  const { features } = JSON.parse(encodeReport(report(""))) as { features: string[] };
+  assert.ok(features.includes("turns"));
+});
+
 test("parseJobReport() takes nothing but a report", () => {
   for (const text of ["", "Killed", "{}", "[]", "null", '{"outcome":"Succeeded"}', '"x"']) {
     assert.equal(parseJobReport(text), undefined, text);

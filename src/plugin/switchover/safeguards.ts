@@ -9,7 +9,7 @@
  */
 
 import { standbySizeRefusal } from "../../operator/cluster/objects/index.ts";
-import { hasReason, hasReopenedSince, runbookOf } from "../../operator/types/index.ts";
+import { hasReason, hasReopenedSince, render, runbookOf } from "../../operator/types/index.ts";
 import { Refusal } from "../context.ts";
 import type { SwitchSides } from "./sides.ts";
 import { successorOf } from "./stages.ts";
@@ -20,7 +20,7 @@ export function checkStandbyCapacity({ from, to }: SwitchSides): void {
   const cause =
     problems?.find((it) => hasReason(it, "StandbyLacksRoom"))?.message ??
     standbySizeRefusal(to.cluster, from.cluster.status?.quota?.usedBytes ?? 0, volumeSize);
-  if (cause !== undefined) throw new Refusal(`${to.title} could not serve: ${cause}`);
+  if (cause !== undefined) throw new Refusal(`${to.title} could not serve: ${render(cause)}`);
 }
 
 /**

@@ -9,6 +9,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { askRemotely, hashOfToken } from "../../../src/commands/look-back/index.ts";
+import { framesFrom, sendFrame } from "../../../src/commands/look-back/remote/frames.ts";
 import { listening, numbered, recordsOf, Site } from "./rig.ts";
 
 let site: Site;
@@ -121,6 +122,15 @@ test("the Job's program answers only the client with its token", async () => {
     assert.equal(await keysWith("right", "newest"), 2500);
     await assert.rejects(keysWith("right", "ns/orders/none"), /There is no ns\/orders\/none/);
     await assert.rejects(keysWith("wrong", "newest"), /connection .*Job broke/);
+
+    // The plugin of 0.16 takes an image that does not confirm a feature for an old one.
+    const socket = connect(port, "127.0.0.1");
+    const source = { kind: "backup", key: "newest" };
+    const question = { kind: "export", source, selection: { text: "a/", isPrefix: true } };
+    sendFrame(socket, { token: "right", question, needs: "export" });
+    const { value: firstPart } = await framesFrom(socket, 1 << 20).next();
+    socket.destroy();
+    assert.deepEqual(firstPart, { kind: "able" });
   } finally {
     child.kill();
   }
