@@ -5,6 +5,7 @@ import { badArgs, boolFlag, CommandError, exitCode, flag } from "../cli/index.ts
 import { isEtcdError } from "../client/index.ts";
 import { assert } from "../lib/assert.ts";
 import { goQuote } from "../lib/text/go-quote.ts";
+import { previousRelease } from "../lib/version.ts";
 import { type CommandRun, type LookBackCommand, prefixFlag } from "./look-back/command.ts";
 import { NewFile } from "./look-back/new-file.ts";
 import { parseSource, sourceForms } from "./look-back/past/source.ts";
@@ -49,7 +50,11 @@ async function runExport(run: CommandRun): Promise<number> {
     bytes += part.chunk.length;
     screen.progress({ what: "Writing", done: bytes, total: head?.bytes ?? 0 });
   }
-  assert(head?.bytes === bytes, "an export has the size that it announces");
+  if (head === undefined) {
+    const upgrade = `give Quoin ${previousRelease} or later as --image`;
+    throw new CommandError(exitCode.error, `the Job's image is too old to export: ${upgrade}`);
+  }
+  assert(head.bytes === bytes, "an export has the size that it announces");
   await file.publish();
   const { origin, versions, leases } = head;
   screen.summary({ from: origin, file: path, versions, leases, bytes }, [
