@@ -24,7 +24,7 @@ import {
   startOperator,
 } from "../../../rigs/kube/environment.ts";
 import { freePorts } from "../../../rigs/network/free-ports.ts";
-import { firstRelease } from "../../../rigs/releases.ts";
+import { commitOf, firstRelease } from "../../../rigs/releases.ts";
 import { until } from "../../../rigs/until.ts";
 import { createClock } from "../../../src/io/index.ts";
 import { encrypts } from "../../../src/operator/backup/objects/jobs.ts";
@@ -53,7 +53,7 @@ import { grantScope } from "../rig/scope.ts";
 import "../rig/server.ts";
 
 /** The last release whose CRDs lack status.grants and spec.sourceCluster. */
-const releaseBeforeGrants = "4fc6df1b";
+const releaseBeforeGrants = commitOf["0.16"];
 const definitions = resource(
   "apiextensions.k8s.io/v1",
   "CustomResourceDefinition",

@@ -217,3 +217,19 @@ test("Informer reads a list page by page", async () => {
   assert.deepEqual(run.changes, ["+a", "+b"]);
   assert.equal(run.requests.at(-1), "watch 7");
 });
+
+test("relist replaces an object whose resourceVersion is the same, and reports no change", async () => {
+  const spec = { wasHidden: true };
+  const answers = [list(1, pod("a", 1)), watch("stay"), list(1, { ...pod("a", 1), spec })];
+  let isAsked = false;
+  const run = await play([...answers, watch("stay")], ({ informer, requests }) => {
+    if (!isAsked && requests.length === 2) {
+      isAsked = true;
+      informer.relist();
+      assert.equal(informer.isWatching, false);
+    }
+    return requests.length === 4;
+  });
+  assert.deepEqual(run.requests, ["list", "watch 1", "list", "watch 1"]);
+  assert.deepEqual([run.informer.get("n", "a")?.spec, run.changes.length], [spec, 1]);
+});

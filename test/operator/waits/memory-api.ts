@@ -31,6 +31,8 @@ export class MemoryApi {
   requests = 0;
   /** Refuses every new request. Open watches go on, because rights are checked only at their start. */
   isForbidden = false;
+  /** Answers the check of the CRDs with this error. */
+  checkError: KubeError | undefined;
   /** Every change. An object's resourceVersion is its position here, from 1. */
   readonly changes: WatchEvent<KubeObject>[] = [];
   readonly #objects = new Map<string, KubeObject>();
@@ -114,6 +116,7 @@ export class MemoryApi {
       apply: (...[resource, object, , mode]: Args<"apply">) => this.put(resource, object, mode),
       replace: (...[resource, object]: Args<"replace">) => this.put(resource, object),
       replaceStatus: (...[resource, object, , mode]: Args<"replaceStatus">) => {
+        if (mode === "strictDryRun" && this.checkError) throw this.checkError;
         const { name, resourceVersion } = object.metadata;
         if (get(resource, "", name).metadata.resourceVersion !== resourceVersion)
           throw new KubeError(409, "Conflict", `${name} was modified`);
