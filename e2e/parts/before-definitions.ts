@@ -1,7 +1,7 @@
 // The operator is upgraded before its CRDs.
 
 import assert from "node:assert/strict";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { managedCondition, resources } from "../../src/operator/types/index.ts";
 import {
   api,
@@ -29,7 +29,7 @@ export async function upgradeBeforeDefinitions(cluster: TestCluster): Promise<vo
   const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "100Mi" } } };
   const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name }, spec };
   await kubectl(["-n", namespace, "apply", "-f", "-"], JSON.stringify(claim));
-  const recipients = [await identityToRecipient(await generateIdentity())];
+  const recipients = [await identityToRecipient(await generateX25519Identity())];
   const backups = new Backups(namespace, cluster.name);
   await backups.makeSchedule(name, {
     schedule: "0 0 1 1 *",
