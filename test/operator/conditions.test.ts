@@ -266,7 +266,8 @@ test("the alarm CORRUPT ends Ready at once, and status names it until it is clea
 
 test("under NOSPACE for memory, status names the cause, and only a new limit restarts members", () => {
   const world = serving();
-  world.reported = ["memberID:1 alarm:NOSPACE", "keys and leases have filled their memory"];
+  world.reported = ["memberID:1 alarm:NOSPACE"];
+  world.isMemoryFull = true;
   for (const seconds of [0, 60, 3600]) {
     world.nowMs += seconds * 1000;
     assert.deepEqual(run(world), []);

@@ -229,6 +229,7 @@ export class World {
   corrupt = false;
   /** What the members report while the alarm CORRUPT is not raised. */
   reported: string[] = [];
+  isMemoryFull = false;
   dbSizeBytes = 4096;
   /** Undefined for members of a version that cannot compact for the quota. */
   compactedRevision: number | undefined = 0;
@@ -614,6 +615,7 @@ export class World {
         ? {}
         : { quotaCompactedRevision: this.compactedRevision }),
       ...refusalsInTexts(this.corrupt ? ["memberID:1 alarm:CORRUPT"] : this.reported),
+      memoryFull: this.isMemoryFull,
       ...(incarnation.revision === undefined ? {} : { revision: incarnation.revision }),
     };
     return leader === undefined ? base : { ...base, leader };

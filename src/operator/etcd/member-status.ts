@@ -4,6 +4,7 @@
  */
 import type { Client } from "../../client/index.ts";
 import { hexId } from "../../core/types.ts";
+import { EtcdError } from "../../proto/index.ts";
 import type { EtcdStatus } from "./admin.ts";
 
 type Page = Record<string, unknown> | undefined;
@@ -16,13 +17,11 @@ type Refusals = Pick<EtcdStatus, "alarms" | "closed" | "memoryFull">;
 
 const alarmNames = ["NOSPACE", "CORRUPT"] as const;
 
-/** etcd and members before 0.11 report why they refuse writes only in the error texts of Status. */
+/** What the errors of the Status RPC say. Only the page says whether the memory is full. */
 export function refusalsInTexts(errors: readonly string[]): Refusals {
-  const mentions = (words: string): boolean => errors.some((text) => text.includes(words));
   return {
-    alarms: alarmNames.filter((name) => mentions(`alarm:${name}`)),
-    closed: mentions("closed for a handover"),
-    memoryFull: mentions("filled their memory"),
+    alarms: alarmNames.filter((name) => errors.some((it) => it.includes(`alarm:${name}`))),
+    closed: errors.includes(new EtcdError("Closed").message),
   };
 }
 
