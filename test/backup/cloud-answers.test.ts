@@ -239,6 +239,12 @@ test("a listing that breaks off is asked for again", async (t) => {
   assert.deepEqual(await listed(await scripted(t, "azure", broken, noBlobs), ""), []);
 });
 
+test("azure: a listing without its end is no last page, even if HTTP shows no break", async (t) => {
+  const xml = '<EnumerationResults ContainerName="c"><Blobs></Blobs>';
+  const unfinished = raw(200, { "content-type": "application/xml" }, xml);
+  await assert.rejects(listed(await scripted(t, "azure", unfinished), ""), /is no listing/);
+});
+
 test("a refusal without a text is named by its status", async (t) => {
   for (const kind of ["gcs", "azure"] as const) {
     await assert.rejects(listed(await scripted(t, kind), ""), { message: /HTTP 418/ });

@@ -1,6 +1,6 @@
 /**
  * Reads the blobs of a listing. The library needs 0.6 ms for each, which is minutes for a long locked log,
- * and its types lack `ResourceType`. It still checks and reads the rest of the answer.
+ * and its types lack `ResourceType`. It still reads the rest of the answer.
  */
 
 import type { TokenCredential } from "@azure/identity";
@@ -37,9 +37,11 @@ export class RowsClient extends ContainerClient {
         async sendRequest(request, next) {
           const response = await next(request);
           if (response.status !== 200 || !/[?&]comp=list(&|$)/.test(request.url)) return response;
+          // The library accepts XML that is cut off. Without its NextMarker, it would seem the last page.
+          if (!response.bodyAsText?.trimEnd().endsWith("</EnumerationResults>")) return response;
           const rows: BlobRow[] = [];
           // The library would take white space that is left in <Blobs> for a blob.
-          const bodyAsText = response.bodyAsText?.replace(/\s*<Blob>.*?<\/Blob>\s*/gs, (xml) => {
+          const bodyAsText = response.bodyAsText.replace(/\s*<Blob>.*?<\/Blob>\s*/gs, (xml) => {
             // A hierarchical namespace lists its folders too, and keeps the empty ones.
             if (field(xml, "ResourceType") !== "directory") rows.push(rowOf(xml));
             return "";
