@@ -1,6 +1,6 @@
 #!/bin/sh
 # build.sh prepare|quoin|client: compiles a package before npm or pnpm packs it.
-# This is a shell script because the user's Node may be too old to run TypeScript.
+# This is a shell script because it installs Quoin's own Node, which runs the rest.
 # docs/decisions/007-npm-packages.md has the reasons for each step.
 set -eu
 cd "$(dirname "$0")/../.."

@@ -16,7 +16,7 @@ export function edgesWithin(lines: readonly Line[]): Edge[] {
     const originals = earlier.filter((it) => overlap(it.ids, to.ids));
     // Only earlier lines count, because a later one may reuse the ID of a parent that was deleted.
     const named = earlier.filter(({ id }) => id === parent);
-    // A fork repeats its original's parents, although it was not restored from them itself.
+    // A copy inherits the parent IDs of the cluster that it was copied from. They are no restores of its own.
     const isFork = originals.length > 0;
     const parents = named.length > 0 || isFork ? named : parentById(to, earlier);
     const replaced = lines.filter(({ id }) => replaces.includes(id));

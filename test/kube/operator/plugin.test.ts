@@ -44,8 +44,7 @@ async function quoin(command: string, onText: (text: string) => void = () => {})
   return { code, text, errors };
 }
 
-/** Says of an object what the operator would. */
-async function tell(kind: "etcdBackups" | "etcdRestores", name: string, status: object) {
+async function setStatus(kind: "etcdBackups" | "etcdRestores", name: string, status: object) {
   const object = await api.get<KubeObject>(resources[kind], "default", name);
   await api.replaceStatus(resources[kind], { ...object, status });
 }
@@ -285,8 +284,10 @@ test("kubectl quoin backup makes what was asked for, and asks where it cannot kn
 
 test("kubectl quoin backup --wait follows the backup to its end", { skip }, async () => {
   const run = (name: string, end: object): Promise<Result> => {
-    const step = once(async () => tell("etcdBackups", name, { phase: "Running", message: "v" }));
-    const last = once(async () => tell("etcdBackups", name, end));
+    const step = once(async () =>
+      setStatus("etcdBackups", name, { phase: "Running", message: "v" }),
+    );
+    const last = once(async () => setStatus("etcdBackups", name, end));
     return quoin(`backup plugin --schedule=nightly --name=${name} --wait`, (text) => {
       if (text.includes(" created\n")) step();
       if (text.includes("Running")) last();
@@ -340,10 +341,10 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
 
   const started = { phase: "Restoring", startTime: time(0) };
   const step = once(async () =>
-    tell("etcdRestores", "r3", { phase: "Restoring", phases: [started] }),
+    setStatus("etcdRestores", "r3", { phase: "Restoring", phases: [started] }),
   );
   const last = once(async () =>
-    tell("etcdRestores", "r3", {
+    setStatus("etcdRestores", "r3", {
       phase: "Completed",
       phases: [{ ...started, completionTime: time(8) }],
       message: "3 members",
@@ -375,7 +376,7 @@ test("kubectl quoin restore --cancel cancels only what can be undone", { skip },
     await quoin(`restore plugin --backup=waited --in-place --name=${name}`);
   }
   assert.match(await cancel(), /choose one restore by --name: r4, r5/);
-  await tell("etcdRestores", "r4", { phase: "Switching" });
+  await setStatus("etcdRestores", "r4", { phase: "Switching" });
   assert.match(await cancel(" --name=r4"), /phase Switching.*undone/);
   assert.equal(await cancel(" --name=r5"), "");
   const { items } = await api.list<EtcdRestore>(resources.etcdRestores, { namespace: "default" });
