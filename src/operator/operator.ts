@@ -424,6 +424,8 @@ export class Operator {
     const waiting = permitted.filter(({ informer }) => !informer.synced);
     return [
       ...this.#healthProblems(),
+      // A closed gate shows in the metric and in each status. A check without a verdict does not.
+      ...(this.#gate.state.kind === "Unchecked" ? ["the CRDs are not checked: see the log"] : []),
       ...waiting.map((it) => `no list of ${it.resource.plural} yet`),
     ];
   }

@@ -74,6 +74,16 @@ test("Argo CD's health check agrees with the operator's status", () => {
   assert.match(health(world), /^Degraded: \w+: /);
 });
 
+test("a cluster is not healthy while the operator waits for its CRDs", () => {
+  const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  run(world);
+  const managed = { type: "Managed", status: "False", reason: "DefinitionOutdated", message: "x" };
+  const status = { ...world.cluster.status };
+  const conditions = [...(status.conditions ?? []), managed];
+  const cluster = { ...world.cluster, status: Object.assign(status, { conditions }) };
+  assert.equal(health({ cluster }), "Degraded: DefinitionOutdated: x");
+});
+
 test("a standby is healthy, and so is a closed source once its standby has taken over", () => {
   const storage = new SharedStorage();
   const a = new Site("a", storage);

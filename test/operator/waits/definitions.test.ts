@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePorts } from "../../../rigs/network/free-ports.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
 import { resources } from "../../../src/operator/types/index.ts";
 import { Site } from "./site.ts";
@@ -17,8 +18,11 @@ test("nothing is acted on before the first verdict, and an error is not an outda
   await using site = new Site();
   site.api.checkError = unavailable;
   site.create("a", plain);
-  await site.start();
+  const [port] = await freePorts(1);
+  const readiness = () => fetch(`http://127.0.0.1:${port}/readyz`);
+  await site.start(`--health-probe-bind-address=127.0.0.1:${port}`);
   await site.run(30);
+  assert.match(await (await readiness()).text(), /CRDs are not checked/);
   assert.equal(site.cluster("a").status, undefined);
   assert.deepEqual(site.api.all(resources.volumes), []);
   site.api.checkError = undefined;
@@ -26,6 +30,7 @@ test("nothing is acted on before the first verdict, and an error is not an outda
 
   site.api.checkError = unavailable;
   await site.run(130);
+  assert.ok((await readiness()).ok);
   site.create("b", plain);
   await serves(site, "b");
   const warnings = site.warnings.splice(0);
