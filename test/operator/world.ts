@@ -584,10 +584,11 @@ export class World {
     return this.versionsByTag.get(tag) ?? (/^\d+\.\d+\.\d+$/.test(tag) ? tag : quoinVersion);
   }
 
-  /** Gives a new cluster a version that an earlier operator has accepted, and this one would refuse. */
+  /** Gives the cluster a version that an earlier operator has accepted, and this one would refuse. */
   startedWith(version: string): this {
     this.edit({ version });
-    this.cluster = { ...this.cluster, status: { version, image: `quoin:${version}` } };
+    const status = { ...this.cluster.status, version, image: `quoin:${version}` };
+    this.cluster = { ...this.cluster, status };
     return this;
   }
 

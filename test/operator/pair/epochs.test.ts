@@ -467,11 +467,37 @@ test("a planned switchover runs no Job for its claim, and reports no lost epoch"
   assert.equal(pair.site(b).cluster.status?.turn?.number, 2);
 });
 
-test("a side whose image cannot claim does not start, until it is upgraded", async () => {
+test("a switchover does not close a source whose image is too old, until it is upgraded", async () => {
   const pair = await startedWithoutClaims();
-  assert.ok(pair.site(a).serves);
   assert.match(pair.site(a).says("Ready"), /^True Serving/);
   assert.equal(severityOf(pair, a, "ImageTooOld"), "Warning");
+  pair.sync(b);
+  await pair.wait(120);
+  assert.deepEqual(serving(pair), [a]);
+  assert.match(pair.site(a).says("Degraded"), /^True HandoverBlocked: .*too old.*spec.version/s);
+  for (const site of pair.sites.values()) site.knowsEpochs = true;
+  await pair.assertServedBy(b);
+});
+
+test("a standby whose version is too old does not let the source close", async () => {
+  const pair = await started();
+  pair.site(b).knowsEpochs = false;
+  pair.site(b).startedWith("0.12.0");
+  await pair.settle();
+  pair.sync(b);
+  await pair.wait(120);
+  assert.deepEqual(serving(pair), [a]);
+  assert.match(pair.site(b).says("Degraded"), /^True HandoverBlocked: .*too old.*spec.version/s);
+  pair.site(b).knowsEpochs = true;
+  pair.apply(b, { version: "1.0.0" });
+  await pair.assertServedBy(b);
+});
+
+test("a side whose image cannot claim does not start, until it is upgraded", async () => {
+  const pair = await startedWithoutClaims();
+  // Only the standby stays old, and its tag does not show that.
+  pair.site(a).knowsEpochs = true;
+  await pair.settle();
   pair.sync(b);
   await pair.wait(120);
   assert.deepEqual(serving(pair), []);
@@ -479,7 +505,7 @@ test("a side whose image cannot claim does not start, until it is upgraded", asy
     pair.site(b).says("Degraded"),
     /^True TurnNotClaimed: .*To claim it, .*spec.version/s,
   );
-  for (const site of pair.sites.values()) site.knowsEpochs = true;
+  pair.site(b).knowsEpochs = true;
   await pair.assertServedBy(b);
   assert.equal((await pair.bucket.epochs()).all.at(-1)?.side, b);
 });
@@ -581,17 +607,21 @@ test("a forced side claims without its archiver", async () => {
 });
 
 test("a side that an older release has reopened claims after the upgrade", async () => {
-  const pair = await startedWithoutClaims();
+  const pair = await started();
   pair.site(b).slow.add("archiver");
   pair.sync(b);
   await pair.settle();
   pair.delete(b);
+  for (const key of [...pair.bucket.objects.keys()])
+    if (/_pairs\/.*turn-/.test(key)) pair.bucket.objects.delete(key);
+  pair.site(a).dropClaims();
   pair.consent(a, consentFor("reopen", pair.site(a).cluster));
   await pair.settle();
   assert.equal(pair.site(a).cluster.status?.turn?.number, undefined);
   pair.site(a).knowsEpochs = true;
   await pair.settle();
-  assert.equal(pair.site(a).cluster.status?.turn?.number, 2);
+  // The takeover's outcome is epoch 2.
+  assert.equal(pair.site(a).cluster.status?.turn?.number, 3);
 });
 
 test("data that was chosen in one storage does not overtake an epoch in another", async () => {

@@ -5,6 +5,8 @@ import { test } from "node:test";
 import { isTooOld, previousRelease, quoinVersion } from "../../../src/lib/version.ts";
 import { failureOf } from "../../../src/operator/types/index.ts";
 import { failure, oldRefusal } from "../backup/records.ts";
+import { harm, votersOf } from "../recovery/losses.ts";
+import { playRestore } from "../recovery/restores.ts";
 import { told } from "../retire/rig.ts";
 import { digestOf, run } from "../story.ts";
 import { World } from "../world.ts";
@@ -53,6 +55,36 @@ test("an old cluster stays Ready with a warning, can be changed, and is upgraded
   assert.match(told(settled(world), "Ready"), /^True Serving/);
   world.edit({ version: "1.0.0" });
   assert.deepEqual([images(settled(world)), problems(world)], [all("1.0.0"), ""]);
+});
+
+test("an old cluster is scaled, hibernated, restored and recovered with its own image", () => {
+  const world = oldCluster();
+  const assertServes = (what: string): void => {
+    assert.deepEqual(images(settled(world)), all("0.12.0"), what);
+    assert.match(told(world, "Ready"), /^True Serving/, what);
+  };
+  world.edit({ replicas: 1 });
+  assert.deepEqual(images(settled(world)), ["quoin:0.12.0"]);
+  world.edit({ replicas: 3 });
+  assertServes("scaled");
+
+  world.edit({ hibernation: { enabled: true } });
+  assert.deepEqual(images(settled(world)), []);
+  world.edit({ hibernation: { enabled: false } });
+  assertServes("woken");
+
+  playRestore(world, "restores", ["1100"]);
+  playRestore(world, "restore", ["monday"]);
+  assertServes("restored");
+  const ended = () => world.cluster.status?.transition;
+  assert.partialDeepStrictEqual(ended(), { kind: "Restore", phase: "Completed" });
+  playRestore(world, "restore", []);
+
+  for (const member of votersOf(world).slice(1)) harm(world, member, "volume-gone");
+  settled(world).nowMs += 600_000;
+  world.edit({ quorumRecovery: { incident: settled(world).cluster.status?.incident?.id ?? "" } });
+  assertServes("recovered");
+  assert.partialDeepStrictEqual(ended(), { kind: "Recovery", phase: "Completed" });
 });
 
 test("no member rolls to an old version, and no new cluster starts with one", () => {

@@ -6,6 +6,7 @@
  */
 
 import {
+  advise,
   type BootstrapRestore,
   type EtcdBackupSchedule,
   type EtcdCluster,
@@ -16,6 +17,9 @@ import {
   type SourceLocation,
   type StandbySpec,
   sideOf,
+  tooOldVersion,
+  upgradeImage,
+  withLines,
 } from "../../../types/index.ts";
 import type { StorageReader } from "../../objects/index.ts";
 import type { Observed } from "../../observe/types.ts";
@@ -87,17 +91,31 @@ export function pairReader(cluster: EtcdCluster, schedule: EtcdBackupSchedule): 
   return { storage: source.location, ...(encryption && { encryption }), ...(job && { job }) };
 }
 
+/**
+ * Keeps a switchover from beginning. An old image may take over and then fail to claim its epoch,
+ * so that neither side serves. The source refuses too, because a standby has no members that would
+ * report its version, and both sides usually have the same image.
+ */
+export function oldImageRefusal(cluster: EtcdCluster): Message | undefined {
+  const version = tooOldVersion(cluster);
+  if (version === undefined) return undefined;
+  return withLines(
+    `this side runs Quoin ${version}, which is too old for a switchover`,
+    advise`To go on, ${upgradeImage}, on both sides`,
+  );
+}
+
 /** Why a standby does not take over although spec.pair.primary names it. */
 export function takeOverRefusal(
-  { spec }: EtcdCluster,
+  cluster: EtcdCluster,
   schedule: EtcdBackupSchedule | undefined,
 ): Message | undefined {
-  if (spec.hibernation?.enabled)
+  if (cluster.spec.hibernation?.enabled)
     return explainStop(
       "spec.hibernation would stop the members after the takeover",
       "remove spec.hibernation",
     );
-  if (schedule?.spec.suspend !== true) return undefined;
+  if (schedule?.spec.suspend !== true) return oldImageRefusal(cluster);
   return explainStop(
     `schedule ${schedule.metadata.name} is suspended, so nothing would be archived after the takeover`,
     `remove suspend from schedule ${schedule.metadata.name}`,
