@@ -87,6 +87,16 @@ test("an old cluster is scaled, hibernated, restored and recovered with its own 
   assert.partialDeepStrictEqual(ended(), { kind: "Recovery", phase: "Completed" });
 });
 
+test("a new version ends the warning of a hibernated cluster", () => {
+  const world = oldCluster();
+  world.edit({ hibernation: { enabled: true } });
+  assert.equal(problems(settled(world)), "Warning ImageTooOld");
+  world.edit({ version: "1.0.0" });
+  assert.equal(problems(settled(world)), "");
+  world.edit({ hibernation: { enabled: false } });
+  assert.deepEqual([images(settled(world)), problems(world)], [all("1.0.0"), ""]);
+});
+
 test("no member rolls to an old version, and no new cluster starts with one", () => {
   for (const world of [settled(), oldCluster(), new World("a", base)]) {
     const before = images(world);

@@ -8,6 +8,7 @@ import {
   advise,
   explain,
   type FoundProblem,
+  isHibernated,
   tooOldVersion,
   upgradeImage,
 } from "../../../types/index.ts";
@@ -19,7 +20,7 @@ import type { Plan } from "../types.ts";
 /** Only a warning, because the cluster serves as specified, and its upgrade must not be held up. */
 export function oldImageProblem(facts: Facts): FoundProblem | undefined {
   const version = tooOldVersion(facts.cluster);
-  if (version === undefined) return undefined;
+  if (version === undefined || wakesWithOtherImage(facts)) return undefined;
   const advice = explain(
     `the cluster runs Quoin ${version}, which is too old for this operator`,
     "It keeps running, but it may ignore or refuse newer settings",
@@ -27,6 +28,10 @@ export function oldImageProblem(facts: Facts): FoundProblem | undefined {
   );
   return { reason: "ImageTooOld", severity: "Warning", ...advice };
 }
+
+/** The status has the old version until the members run again, but the user has done all there is to do. */
+const wakesWithOtherImage = ({ cluster, context, status }: Facts): boolean =>
+  isHibernated(cluster) && serverImage(cluster, context.defaultImage) !== status.image;
 
 /** Stops the plan if it would give the cluster, or one more member, an image that is too old. */
 export function refuseTooOldImage(facts: Facts): Plan | undefined {
