@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Plan } from "../../../src/operator/cluster/plan/index.ts";
-import type { EtcdClusterSpec, PairSpec } from "../../../src/operator/types/index.ts";
+import { type EtcdClusterSpec, type PairSpec, render } from "../../../src/operator/types/index.ts";
 import { reconcile, stepText } from "../story.ts";
 import { otherThan, type Side, Surroundings, sides } from "./bucket.ts";
 import { EpochRules } from "./epoch-rules.ts";
@@ -103,7 +103,7 @@ export class Pair {
     this.#idleAt.set(site.side, plan.step ? "" : seen);
     if (plan.step)
       this.log.push(
-        `${site.side}: ${refused ?? stepText(plan.step).slice(0, 40)}: ${plan.message}`,
+        `${site.side}: ${refused ?? stepText(plan.step).slice(0, 40)}: ${render(plan.message)}`,
       );
     else if (!site.job?.deleting && site.lookUpJob === undefined)
       this.#wishes[site.side] = new Set([site.cluster.spec.pair?.primary]);

@@ -1,6 +1,7 @@
 /** The layout of messages, and the rules that the models check on them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withClusterProblem } from "../../../src/operator/restore/plan/types.ts";
 import {
   advise,
   commandRemedy,
@@ -11,6 +12,7 @@ import {
   render,
   withCause,
   withLines,
+  withoutChoices,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import * as records from "../backup/records.ts";
@@ -71,12 +73,32 @@ test("a stored message is shown as it is, and a quoted one offers no choice", ()
   assert.equal(render(stored), stored);
   assert.equal(
     render(withLines(prefixed("b: ", stored), "It is paused")),
-    "b: it is down. Really\nIt is paused.\nIt was up.\n- Or drop it (this loses all)\n  Then look",
+    "b: it is down. Really\nIt was up.\nIt is paused.\n- Or drop it (this loses all)\n  Then look",
   );
   const quoting = explain(withCause("the backup has failed", stored));
   assert.deepEqual(quoting.remedies, []);
   assert.doesNotMatch(render(quoting.message), /^- /m);
   assert.match(render(quoting.message), /^Cause: it is down\. Really\n {2}It was up\.$/m);
+});
+
+test("a stored message that is taken over again and again stays the same", () => {
+  const stored = render(
+    withLines("it is down", "It said:\n- no\n\n  never", "It was up", advise`Wait\nThen look`),
+  );
+  assert.equal(render(withLines(stored)), stored);
+  assert.equal(
+    render(withoutChoices(stored)),
+    "it is down\nIt said:\n  - no\n  \n    never\nIt was up.",
+  );
+});
+
+test("a restore that waits shows the cause of its cluster's problem, without the choices", () => {
+  const message = "seed Job a does not start\nUnschedulable: no node fits.\n- Change spec.pod";
+  const conditions = [{ type: "Degraded", status: "True", reason: "SeedJobStuck", message }];
+  const cluster = { ...records.cluster(), status: { conditions } } as never;
+  const shown = render(withClusterProblem("restoring", cluster));
+  assert.match(shown, /reports SeedJobStuck: seed Job a does not start\.\nUnschedulable: /);
+  assert.doesNotMatch(shown, /spec\.pod/);
 });
 
 test("the plugin leaves a schedule's command to copy, and shows a pod's escape codes as text", () => {

@@ -45,7 +45,7 @@ export function advance(world: World, limit: number, story: string): boolean {
     if (decided.reason === "Stable") return true;
     if (decided.step === undefined) world.tick();
     if (render(decided.message).startsWith("applications have until")) world.nowMs += 3_600_000;
-    const told = `${story}, after "${decided.message}"`;
+    const told = `${story}, after "${render(decided.message)}"`;
     assert.deepEqual(brokenConnections(world), [], told);
     assert.ok(world.hasQuorum(), told);
   }

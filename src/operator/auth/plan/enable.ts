@@ -13,9 +13,10 @@ import {
   type EtcdCluster,
   explain,
   explainStop,
-  firstLine,
   type Message,
+  prefixed,
   sideOf,
+  withoutChoices,
 } from "../../types/index.ts";
 import { buildOwnedSecret, lastLogin, lastLoginName } from "../objects.ts";
 import { operatorUserNames } from "./claims.ts";
@@ -147,7 +148,7 @@ export function failingResource(
 function notReady(subject: AuthTask["subject"], why: Message, cluster: EtcdCluster): AuthProblem {
   const { message } = explain(
     `${subject.kind} ${subject.metadata.name} is not ready, so authentication stays off`,
-    `Cause: ${firstLine(why)}`,
+    prefixed("Cause: ", withoutChoices(why)),
     advise`To see what to do, ${commandRemedy(sideOf(cluster), ["users"])}`,
   );
   return { reason: "UsersNotReady", message };

@@ -27,7 +27,8 @@ export function storageAccess(
   destination: BackupDestination,
   { readOnly = false, direction }: { readOnly?: boolean; direction?: "from" | "to" } = {},
 ): StorageAccess {
-  const [name, mounts] = direction === "to" ? ["backup-to", secondMounts] : ["backup", firstMounts];
+  const name = direction === "to" ? "backup-to" : "backup";
+  const mounts = direction === "to" ? secondMounts : firstMounts;
   const { args, claim, credentialsSecret, caSecret } = storageOf(destination, mounts);
   const volumes: V1Volume[] = [];
   const volumeMounts: V1VolumeMount[] = [];

@@ -6,7 +6,6 @@ import {
   type EtcdCluster,
   type EtcdRestoreStatus,
   explain,
-  firstLine,
   hasReason,
   type KubeObject,
   type Message,
@@ -14,6 +13,7 @@ import {
   prefixed,
   sideOf,
   type Transition,
+  withoutChoices,
 } from "../../types/index.ts";
 import type { ObservedRestore } from "../observe.ts";
 import { inPhase } from "./status.ts";
@@ -81,7 +81,7 @@ function clusterProblem(cluster: EtcdCluster, transition?: Transition): MessageL
   // Any other problem holds the restore up.
   if (problem.reason !== "QuorumLost") {
     return [
-      `The cluster reports ${problem.reason}: ${firstLine(problem.message)}`,
+      prefixed(`The cluster reports ${problem.reason}: `, withoutChoices(problem.message)),
       advise`To see what to do, ${showStatus}`,
     ];
   }

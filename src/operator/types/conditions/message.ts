@@ -8,8 +8,8 @@ export interface Explanation {
   /** What is wrong, in one sentence. */
   readonly summary: string;
   readonly facts: readonly string[];
-  /** The lines after the first of a text that was laid out earlier, as in a stored status. */
-  readonly rest: readonly string[];
+  /** The choices of a text that was laid out earlier, as in a stored status. They keep their order. */
+  readonly storedChoices: readonly string[];
   readonly choices: readonly Advice[];
 }
 
@@ -28,11 +28,28 @@ export interface Explained {
  */
 export type MessageLine = Message | Advice | undefined | false;
 
+/** Takes a stored text apart by the layout that `render` gave it. No word is read. */
 function explanationOf(message: Message): Explanation {
   if (typeof message !== "string") return message;
-  const [summary = "", ...rest] = message.trim().split("\n");
-  return { summary, facts: [], rest, choices: [] };
+  const [summary = "", ...lines] = message.trim().split("\n");
+  // An indented line continues the one before it.
+  const entries = lines.join("\n").split(/\n(?! )/);
+  const isChoice = (entry: string): boolean => entry.startsWith("- ");
+  const facts = entries.filter((it) => it !== "" && !isChoice(it));
+  return {
+    summary,
+    facts: facts.map((it) => it.replaceAll("\n  ", "\n")),
+    storedChoices: entries.filter(isChoice),
+    choices: [],
+  };
 }
+
+/** For quoting another resource's message. Its choices name that resource's fields. */
+export const withoutChoices = (message: Message): Explanation => ({
+  ...explanationOf(message),
+  storedChoices: [],
+  choices: [],
+});
 
 /** What is wrong. A table shows no more of a message. */
 export const firstLine = (message: Message): string => explanationOf(message).summary;
@@ -50,7 +67,7 @@ function addLine(to: Explanation, line: MessageLine): Explanation {
   return {
     summary: to.summary,
     facts: [...to.facts, line.summary, ...line.facts],
-    rest: [...to.rest, ...line.rest],
+    storedChoices: [...to.storedChoices, ...line.storedChoices],
     choices: [...to.choices, ...line.choices],
   };
 }
@@ -75,6 +92,7 @@ export function explain(summary: Message, ...lines: readonly MessageLine[]): Req
 export const withCause = (summary: Message, cause: Message | undefined): Explanation =>
   withLines(
     summary,
+    // biome-ignore lint/nursery/noBaseToString: the rule does not follow `typeof`.
     cause && (typeof cause === "string" ? `Cause: ${cause}` : prefixed("Cause: ", cause)),
   );
 
@@ -97,7 +115,7 @@ export function render(message: Message): string {
   return [
     message.summary.replace(/\.$/, ""),
     ...message.facts.map(factLine),
-    ...message.rest,
+    ...message.storedChoices,
     ...orderedChoices(message).map((it) => `- ${indented(it.message)}`),
   ].join("\n");
 }

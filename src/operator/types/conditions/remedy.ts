@@ -90,6 +90,7 @@ export function remedyText(remedy: Remedy): string {
 type Part = string | number | undefined | Remedy | Advice;
 
 function adviceOf(part: Part): Advice {
+  // biome-ignore lint/nursery/noBaseToString: the rule does not follow `typeof`.
   if (typeof part !== "object") return { message: String(part ?? "") };
   return "message" in part ? part : { message: remedyText(part), remedies: [part] };
 }

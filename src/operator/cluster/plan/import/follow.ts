@@ -8,7 +8,14 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 
-import { advise, explain, explainStop, optionsOf, withCause } from "../../../types/index.ts";
+import {
+  advise,
+  explain,
+  explainStop,
+  optionsOf,
+  withCause,
+  withoutChoices,
+} from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, isOldHealthy, stepPlan, waitForBackup, waitPlan } from "../facts/facts.ts";
@@ -142,7 +149,9 @@ function awaitBackup(facts: Facts): Plan | undefined {
   }
   const { phase, message = "", possiblyStale } = backup.status ?? {};
   if (possiblyStale || phase === "Failed" || phase === "Unknown") {
-    const what = possiblyStale ? "it was taken without a quorum" : message;
+    const what = possiblyStale
+      ? "it was taken without a quorum"
+      : message && withoutChoices(message);
     return blocked(
       explainStop(
         withCause(`backup ${name} cannot be used`, what),

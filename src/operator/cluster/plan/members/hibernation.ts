@@ -15,6 +15,7 @@ import {
   type Problem,
   prefixed,
   withCause,
+  withoutChoices,
 } from "../../../types/index.ts";
 import { podName, quorum, scaledByQuota } from "../../objects/index.ts";
 import {
@@ -148,7 +149,8 @@ function backupProblem(facts: Facts): Problem<"HibernationBlocked"> | undefined 
   if (status?.possiblyStale === true)
     return blocked(retryAdvice, "the backup was taken without a quorum");
   if (status?.phase !== "Failed" && status?.phase !== "Unknown") return undefined;
-  return blocked(retryAdvice, withCause("the backup did not succeed", status.message));
+  const cause = status.message && withoutChoices(status.message);
+  return blocked(retryAdvice, withCause("the backup did not succeed", cause));
 }
 
 /** Runs a hibernation that has begun. From `Stopping` on, no later stage runs. */
