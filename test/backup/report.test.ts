@@ -112,6 +112,19 @@ test("the facts cost no part of the manifest, and stdout has none of them", () =
   assert.deepEqual(whole?.warningFacts?.[1], { option: "lineage", value: ancestors[0] });
 });
 
+test("a warning is not cut for the facts of the message, which do not repeat it", () => {
+  const warning = "w".repeat(600);
+  const long = say`${"m".repeat(5000)} ${option("history", "h1")}`;
+  const back = parseJobReport(encodeWithFacts({ ...report(""), ...messageField(long), warning }));
+  assert.equal(back?.warning, warning);
+  assert.ok(back.facts);
+});
+
+test("parseJobReport() refuses a warning that is no text", () => {
+  for (const warning of [5, {}, ["a"]])
+    assert.equal(parseJobReport(JSON.stringify({ ...report(""), warning })), undefined);
+});
+
 test("parseWording() bounds what a pod has sent, and refuses all of it for one malformed choice", () => {
   const many = [choice("x", "all"), ...Array.from({ length: 50 }, (_, at) => choice(`${at}`))];
   const parsed = parseWording(Array(10_000).fill("a"), many) ?? assert.fail();

@@ -11,6 +11,7 @@ import { BackupError, isOf } from "../errors.ts";
 import { backOff, throwIfInterrupted } from "../interruption.ts";
 import type { JobContext } from "../job.ts";
 import type { SourceCluster } from "../options.ts";
+import { say, variant } from "../wording.ts";
 
 /** A change asks every member for its version first. */
 const timeoutMs = 15_000;
@@ -98,5 +99,5 @@ export async function withRecord<T>(
 export const closedForAnother = ({ id }: quoinpb.Handover): BackupError =>
   new BackupError(
     "HandoverUsed",
-    `The cluster is closed for the handover ${id}. Nothing was changed. Go on or reopen with that ID: --id=${id}.`,
+    say`The cluster is closed for the handover ${id}. Nothing was changed. Go on or reopen with that ID${variant(`: --id=${id}`)}.`,
   );
