@@ -3,7 +3,7 @@
 import { messageOf } from "../../lib/caught.ts";
 import { type Clock, type Logger, pause } from "../../ports/index.ts";
 import type { KubeApi, Resource } from "../runtime/index.ts";
-import type { KubeObject } from "../types/index.ts";
+import { type KubeObject, mayHideFields } from "../types/index.ts";
 import {
   checkDefinition,
   findOutdated,
@@ -11,7 +11,6 @@ import {
   outdatedMessage,
   ownResources,
 } from "./check.ts";
-import { mayHideFields } from "./hidden-fields.ts";
 
 const recheckWhileClosedMs = 2_000;
 const recheckWhileOpenMs = 60_000;

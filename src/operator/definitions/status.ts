@@ -7,11 +7,11 @@ import {
   type KubeObject,
   type ManagedCondition,
   managedCondition,
+  mayHideFields,
   resourceOf,
 } from "../types/index.ts";
 import { outdatedMessage, ownResources } from "./check.ts";
 import type { DefinitionGate } from "./gate.ts";
-import { mayHideFields } from "./hidden-fields.ts";
 
 const roundMs = 2_000;
 

@@ -31,6 +31,7 @@ import { pluginFor, type Reach, withReminder } from "../commands/printed.ts";
 import type { CommandContext } from "../context.ts";
 import { awaitedHandover } from "./archive.ts";
 import { describeAbandoned, handoverWork } from "./handover.ts";
+import { outdatedDefinition } from "./problems.ts";
 import { age, hanging, indent, jsonLine, table } from "./table.ts";
 import { type Poll, watch } from "./watch.ts";
 
@@ -142,6 +143,12 @@ function describeStep({ state, reason, message, problem }: NextStep): string {
 }
 
 function nextStep(cluster: EtcdCluster): NextStep {
+  const outdated = outdatedDefinition(cluster);
+  if (outdated !== undefined) {
+    const stop = { reason: "DefinitionOutdated", message: outdated } as const;
+    const problem = { ...stop, runbook: runbookOf("cluster", stop.reason) };
+    return { state: "Stopped", ...stop, problem };
+  }
   const progressing = conditionOf(cluster, "Progressing");
   if (
     progressing === undefined ||

@@ -176,7 +176,8 @@ test("an operator that is upgraded before its CRDs acts on nothing, says so, and
   assert.match(await metrics(), /_outdated\{definition="etcdrestores.quoin.dev"\} 1$/m);
   assert.match(await metrics(), /_outdated\{.*name="fresh",definition="etcdclusters.\S+\} 1$/m);
   assert.match((await check(operatorToken, true)).text, /^FAILED .*etcdclusters.quoin.dev lacks/m);
-  assert.match((await quoin("status before")).text, /Managed +False DefinitionOutdated/);
+  assert.match((await quoin("status before")).text, /DefinitionOutdated: .*definition-outdated/s);
+  assert.match((await quoin("plan before")).text, /^ +Stopped .*\(DefinitionOutdated\)/m);
 
   const restore = "restore before --in-place --storage=s3://backups/shop/other/a.db --name=other";
   const refused = await quoin(`${restore} --source-cluster=shop/other`);
@@ -231,6 +232,7 @@ test("a CRD that is downgraded between two checks costs no encryption and no lat
     // The operator has to build the CronJob again, from a schedule that now shows no encryption.
     await api.delete(resources.cronJobs, "default", "hidden-backup");
     await hasEvent("hidden");
+    assert.match((await quoin("status latched")).text, /DefinitionOutdated: the CRD hides/);
     await hasEvent("latched");
     assert.ok(operator.log.some((it) => it.includes("the definition is outdated")));
     assert.ok(await isGone(resources.cronJobs, "hidden-backup"));

@@ -39,7 +39,7 @@ export function refuseTooOldImage(facts: Facts): Plan | undefined {
   if (!isImageTooOld(facts, image) || isPresentImage(facts, image)) return undefined;
   const advice = explain(
     `image ${image} is too old for this operator`,
-    "Members that run keep running, and nothing is changed or repaired until then",
+    "Members that run keep running, but nothing is changed or repaired while the spec names that image",
     advise`To go on, ${upgradeImage}`,
   );
   return stopPlan("ImageTooOld", advice);

@@ -1,4 +1,4 @@
-/** Finds stored fields that the installed CRD hides. See DESIGN.md#hidden-fields. */
+/** Finds stored fields that the installed CRD hides. See src/operator/definitions/DESIGN.md#hidden-fields. */
 
 import type { KubeObject } from "../runtime/objects.ts";
 
@@ -11,12 +11,16 @@ interface FieldSet {
  * Whether metadata.managedFields names a field of spec or status that the object lacks. `object`
  * must come from a live read, because the informers keep no managedFields.
  */
-export function mayHideFields({ metadata, spec, status }: KubeObject): boolean {
-  const entries = (metadata.managedFields ?? []) as readonly { readonly fieldsV1?: FieldSet }[];
-  return entries.some(
-    ({ fieldsV1 = {} }) =>
-      lacksField(spec, fieldsV1["f:spec"]) || lacksField(status, fieldsV1["f:status"]),
-  );
+export const mayHideFields = (object: KubeObject): boolean =>
+  lacksManagedField(object, "spec") || hidesStatusFields(object);
+
+/** Unlike a spec, a status is always written whole, so this answer needs no check of the CRD. */
+export const hidesStatusFields = (object: KubeObject): boolean =>
+  lacksManagedField(object, "status");
+
+function lacksManagedField(object: KubeObject, part: "spec" | "status"): boolean {
+  const entries = (object.metadata.managedFields ?? []) as readonly { fieldsV1?: FieldSet }[];
+  return entries.some(({ fieldsV1 }) => lacksField(object[part], fieldsV1?.[`f:${part}`]));
 }
 
 function lacksField(value: unknown, fields: FieldSet = {}): boolean {
