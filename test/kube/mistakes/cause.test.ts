@@ -18,6 +18,7 @@ import {
   type EtcdCluster,
   type KubeObject,
   type Pod,
+  render,
   resources,
   type StatefulSet,
   type Volume,
@@ -88,11 +89,13 @@ test("an OOM kill, an eviction and a volume that is not bound are found", { skip
   const sets = await owned<StatefulSet>(resources.statefulSets, "hungry");
   const objects = { sets, volumes, jobs: [], pods: [{ ...pod, status: { phase: "Pending" } }] };
   const fault = async (minutes: number) =>
-    (await findPodFault(objects, Date.now() + minutes * 60_000, { api }))?.message ?? "none";
+    render(
+      (await findPodFault(objects, Date.now() + minutes * 60_000, { api }))?.message ?? "none",
+    );
   await warn(pod, "Evicted", "low on memory");
-  assert.match(await fault(1), /evicted.*low on memory/);
+  assert.match(await fault(1), /evicted\nCause: low on memory/);
   assert.equal(await fault(11), "none");
   await warn(volumes[0], "ProvisioningFailed", "no such class");
-  assert.match(await fault(1), /not bound.*no such class/);
+  assert.match(await fault(1), /not bound\nCause: no such class/);
   await api.delete(resources.etcdClusters, "default", "hungry");
 });

@@ -55,7 +55,8 @@ export class User {
     return [...this.#pair.sites.values()].flatMap((site) => {
       const { problems = [], conditions = [] } = site.cluster.status ?? {};
       const shown = [...problems, ...conditions].map(({ message }) => message).join("\n");
-      assert.doesNotMatch(shown, /\[object|undefined|delete th(is|e) (Etcd)?cluster/i);
+      // "delete this cluster's archiver pod" deletes no cluster.
+      assert.doesNotMatch(shown, /\[object|undefined|delete th(is|e) (Etcd)?cluster(?!'s)/i);
       const { remedies = [] } = this.#pair.plans.get(site.side) ?? {};
       for (const remedy of remedies)
         assert.ok(shown.includes(remedyText(remedy)), `no message says: ${remedyText(remedy)}`);

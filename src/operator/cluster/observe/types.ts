@@ -438,7 +438,7 @@ export interface ObservedHandover {
 
 export interface PodFault {
   readonly reason: "PodRefused" | "MemberEvicted" | "VolumeUnbound";
-  readonly message: string;
+  readonly message: Message;
   /** A ResourceQuota has refused the pod. */
   readonly isOverQuota?: boolean;
   /**

@@ -13,6 +13,7 @@ import {
   resources,
   type StatefulSet,
   type Volume,
+  withCause,
 } from "../../../types/index.ts";
 import { containerName, hasCondition, isReady, podName } from "../../objects/index.ts";
 import type { PodFault } from "../types.ts";
@@ -131,7 +132,7 @@ async function unbound(
   return (
     event && {
       reason: "VolumeUnbound",
-      message: `volume ${name} is not bound. Cause: ${noteOf(event)}`,
+      message: withCause(`volume ${name} is not bound`, noteOf(event)),
     }
   );
 }
@@ -147,7 +148,7 @@ async function evicted(
   if (pods.some((pod) => pod.metadata.name === name && isReady(pod))) return undefined;
   const event = await lastEvent(set, `regarding.name=${name},reason=Evicted`, source);
   if (event === undefined || nowMs - timeOf(event) > evictionMs) return undefined;
-  return { reason: "MemberEvicted", message: `pod ${name} was evicted. Cause: ${noteOf(event)}` };
+  return { reason: "MemberEvicted", message: withCause(`pod ${name} was evicted`, noteOf(event)) };
 }
 
 const noteOf = ({ note = "" }: KubeEvent): string => note.slice(0, noteMax);

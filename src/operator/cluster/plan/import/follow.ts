@@ -14,6 +14,7 @@ import {
   explainStop,
   optionsOf,
   withCause,
+  withLines,
   withoutChoices,
 } from "../../../types/index.ts";
 import { buildLastBackup, hasTls, importBackupName, peerUrl } from "../../objects/index.ts";
@@ -129,9 +130,9 @@ function awaitHashes(facts: Facts): Plan | undefined {
   if (new Set(hashes.byMember.values()).size === 1) return undefined;
   const groups = Map.groupBy(hashes.byMember.keys(), (name) => hashes.byMember.get(name));
   const groupsText = [...groups.values()].map((names) => `(${names.join(", ")})`).join(" and ");
-  const retry = hashFailure === undefined ? "" : `. Comparing them again failed at ${hashFailure}`;
+  const retry = hashFailure && `Comparing them again failed at ${hashFailure}`;
   const message = explainStop(
-    `${groupsText} have different data${retry}`,
+    withLines(`${groupsText} have different data`, retry),
     "save a snapshot of each, and find the wrong one as docs/runbooks/import-blocked.md#different-data says",
   );
   return blocked(message, 60_000);

@@ -7,7 +7,7 @@
  * writes it to the StatefulSets' templates. If a pod does not fit, it lowers the requests again.
  */
 
-import { explainStop, type Problem, withLines } from "../../../types/index.ts";
+import { explainStop, type Problem, render, withLines } from "../../../types/index.ts";
 import {
   latchedMemoryRequestMiB,
   podName,
@@ -98,7 +98,7 @@ function shortage(
     return member.pod.deleting ? undefined : member.pod.memory?.insufficientMemory;
   const fault = facts.observed.podFault;
   if (!getsNoPod(facts, member) || fault?.reason !== "PodRefused") return undefined;
-  return fault[refusal] ? fault.message : undefined;
+  return fault[refusal] ? render(fault.message) : undefined;
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   type MessageLine,
   type Problem,
   type Reason,
+  withCause,
   withLines,
 } from "../../../types/index.ts";
 import {
@@ -120,7 +121,10 @@ export function stuckGrowth(facts: Facts): Problem<"GrowthStuck"> | undefined {
   if (volume === undefined) {
     const obstacle = quotaObstacle(facts);
     const message = explainStop(
-      `the members cannot restart with the quota for volumes of ${volumeSize(facts)}, because ${obstacle}`,
+      withCause(
+        `the members cannot restart with the quota for volumes of ${volumeSize(facts)}`,
+        obstacle,
+      ),
       "make room in the namespace, or set spec.resources",
     );
     return obstacle === undefined ? undefined : { reason: "GrowthStuck", message };
