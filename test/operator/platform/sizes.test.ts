@@ -97,7 +97,7 @@ for (const policy of tight) {
     world.write(120);
     operator.settle();
     assert.equal(count(operator, "delete Pod"), 0);
-    assert.match(told(world, "Degraded"), /^True GrowthStuck: .*(LimitRange|ResourceQuota)/);
+    assert.match(told(world, "Degraded"), /^True GrowthStuck: .*(LimitRange|ResourceQuota)/s);
     world.policy = {};
     operator.settle();
     assert.equal(world.quotaBytes, Math.ceil(2 ** 31 / 5));
