@@ -44,3 +44,6 @@ test("the recovery of an empty disk is not offered again and again", () =>
   }));
 
 test("the status leads out after each side has taken the pair back", () => playSeed(1923504878));
+
+test("the status leads out of an upgrade that it has asked for, and whose pod finds no node", () =>
+  playSeed(297897002));

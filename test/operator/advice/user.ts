@@ -39,6 +39,7 @@ export class User {
   readonly #pair: Pair;
   readonly #takeBack: () => void;
   #hasTakenBack = false;
+  #hasUpgraded = false;
   /** What the status has said would be lost, for the steps taken so far. */
   readonly accepted: string[] = [];
   /** The user has let one side serve in spite of the other. */
@@ -82,7 +83,9 @@ export class User {
         promote === "Force";
       return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
     }
-    if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack;
+    // The status has asked for the upgrade, so the user makes room for it and does not take it back.
+    const keepsUpgrade = this.#hasUpgraded && site.podsMax === 0;
+    if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack && !keepsUpgrade;
     if (remedy.repair === "Manual") return false;
     if (remedy.repair === "UpgradeImage") return site.cluster.spec.version !== newestVersion;
     if (remedy.repair === "RunPod") return site.podsMax === 0;
@@ -102,9 +105,10 @@ export class User {
     if (remedy.loses) this.accepted.push(remedy.loses);
     if (remedy.kind === "Edit") this.#apply(site, edited(site, remedy.set));
     else if (remedy.kind === "Command") await this.#run(remedy.args);
-    else if (remedy.repair === "UpgradeImage")
+    else if (remedy.repair === "UpgradeImage") {
+      this.#hasUpgraded = true;
       this.#apply(site, edited(site, { "spec.version": newestVersion }));
-    else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
+    } else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
     else if (remedy.repair === "FixJob" && site.bucket.isDown) site.bucket.isDown = false;
     else if (remedy.repair === "FixJob") site.podObstacle = undefined;
     else if (remedy.repair === "CorrectSpec") {

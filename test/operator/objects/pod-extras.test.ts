@@ -196,7 +196,12 @@ test("a restore in place fails when its Job has been refused for half an hour", 
   ) => {
     const observed = world.observe();
     const conditions = [
-      { type: "Degraded", status: "True", reason, message: `${failed}: refused` },
+      {
+        type: "Degraded",
+        status: "True",
+        reason,
+        message: `${failed}: the step has failed\nCause: refused.`,
+      },
     ];
     const status = { ...observed.cluster.status, conditions } as unknown as EtcdClusterStatus;
     const now = new Date(Date.parse(world.now) + minutes * 60_000).toISOString();
