@@ -47,3 +47,5 @@ test("the status leads out after each side has taken the pair back", () => playS
 
 test("the status leads out of an upgrade that it has asked for, and whose pod finds no node", () =>
   playSeed(297897002));
+
+test("an upgrade that blocks a recovery is taken back", () => playSeed(1892679942));

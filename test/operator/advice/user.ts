@@ -111,7 +111,11 @@ export class User {
     } else if (remedy.repair === "RunPod") site.podsMax = Number.POSITIVE_INFINITY;
     else if (remedy.repair === "FixJob" && site.bucket.isDown) site.bucket.isDown = false;
     else if (remedy.repair === "FixJob") site.podObstacle = undefined;
-    else if (remedy.repair === "CorrectSpec") {
+    else if (remedy.repair === "CorrectSpec" && this.#hasUpgraded) {
+      // The upgrade is the last change.
+      this.#hasUpgraded = false;
+      this.#apply(site, edited(site, { "spec.version": null }));
+    } else if (remedy.repair === "CorrectSpec") {
       this.#hasTakenBack = true;
       this.#takeBack();
     } else {
