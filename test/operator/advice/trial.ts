@@ -253,8 +253,11 @@ export class Trial {
   ): Promise<void> {
     for (let taken = 0; ; taken++) {
       await this.#waitLong();
-      for (const site of this.pair.sites.values())
-        assert.ok(!site.hasOldKey, `a pod of ${site.side} keeps a revoked key`);
+      for (const site of this.pair.sites.values()) {
+        // A refused image stops every change, and the status says so.
+        const isStopped = site.says("Ready").startsWith("False ImageTooOld:");
+        assert.ok(isStopped || !site.hasOldKey, `a pod of ${site.side} keeps a revoked key`);
+      }
       if (this.#isBeyondHelp) return;
       if (this.#isAsSpecified) break;
       assert.ok(taken < remediesMax, "the advice does not end");

@@ -83,9 +83,7 @@ export class User {
         promote === "Force";
       return remedy.args[2] !== "promote" || (isStandby(cluster) && !isAsked);
     }
-    // The status has asked for the upgrade, so the user makes room for it and does not take it back.
-    const keepsUpgrade = this.#hasUpgraded && site.podsMax === 0;
-    if (remedy.repair === "CorrectSpec") return !this.#hasTakenBack && !keepsUpgrade;
+    if (remedy.repair === "CorrectSpec") return this.#hasUpgraded || !this.#hasTakenBack;
     if (remedy.repair === "Manual") return false;
     if (remedy.repair === "UpgradeImage") return site.cluster.spec.version !== newestVersion;
     if (remedy.repair === "RunPod") return site.podsMax === 0;
