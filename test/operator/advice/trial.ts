@@ -251,16 +251,18 @@ export class Trial {
   async followAdvice(
     choose = (all: readonly Offer[]) => all.find(({ remedy }) => !remedy.loses) ?? all[0],
   ): Promise<void> {
-    for (let taken = 0; ; taken++) {
+    for (let taken = 0, wasted = 0; ; taken++) {
       await this.#waitLong();
-      for (const site of this.pair.sites.values()) {
-        // A refused image stops every change, and the status says so.
-        const isStopped = site.says("Ready").startsWith("False ImageTooOld:");
-        assert.ok(isStopped || !site.hasOldKey, `a pod of ${site.side} keeps a revoked key`);
-      }
+      // A refused image stops every change, and the status says so. Other remedies then have no effect.
+      const { stopped = [], acting = [] } = Object.groupBy(this.pair.sites.values(), (site) =>
+        site.says("Ready").startsWith("False ImageTooOld:") ? "stopped" : "acting",
+      );
+      if (stopped.length > 0) wasted = Math.min(wasted + 1, remediesMax);
+      for (const site of acting)
+        assert.ok(!site.hasOldKey, `a pod of ${site.side} keeps a revoked key`);
       if (this.#isBeyondHelp) return;
       if (this.#isAsSpecified) break;
-      assert.ok(taken < remediesMax, "the advice does not end");
+      assert.ok(taken - wasted < remediesMax, "the advice does not end");
       const offers = this.#user.offers();
       assert.ok(offers.length > 0, "dead end");
       this.pair.site(a).isCancelled = false;
