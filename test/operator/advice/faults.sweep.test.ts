@@ -49,3 +49,6 @@ test("the status leads out of an upgrade that it has asked for, and whose pod fi
   playSeed(297897002));
 
 test("an upgrade that blocks a recovery is taken back", () => playSeed(1892679942));
+
+test("the status leads out after a restore that a failing storage could not rule out", () =>
+  playSeed(983659699));
