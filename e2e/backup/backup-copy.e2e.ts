@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { NotYet } from "../../rigs/until.ts";
 import { conditionOf, type EtcdBackupSchedule } from "../../src/operator/types/index.ts";
 import {
@@ -48,7 +48,7 @@ const scheduleWith = (
 test(
   "an encrypted backup is drilled, copied after a failure, and found damaged",
   on(cluster, async () => {
-    const recipients = [await identityToRecipient(await generateIdentity())];
+    const recipients = [await identityToRecipient(await generateX25519Identity())];
     const never = "0 3 29 2 *";
     const copyTo = (bucket: string) =>
       backups.makeSchedule("sealed", {

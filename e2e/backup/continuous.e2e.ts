@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import {
   Backups,
   destroyAll,
@@ -39,7 +39,7 @@ async function putSecret(name: string, stringData: object): Promise<void> {
 async function prepare(): Promise<void> {
   s3 = await TestS3.start([bucket]);
   await s3.putSecret(namespace);
-  await putSecret("backup-key", { identity: await generateIdentity() });
+  await putSecret("backup-key", { identity: await generateX25519Identity() });
   const tls = { client: { mode: "Disabled" }, peer: { mode: "Disabled" } };
   await cluster.apply({ replicas: 3, storage: { size: "1Gi" }, tls });
   await backups.makeSchedule("all", {

@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import { Backups, kubectl, on, prepareNamespace, TestCluster, useVault } from "../rig/index.ts";
 
 const vault = useVault("found-again");
 const { namespace } = vault;
 const orders = new TestCluster(namespace, "orders");
 const backups = new Backups(namespace, orders.name);
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 
 /** Applies what a user keeps in Git, with the Secrets. Waits for the schedule's first backup. */
 async function applyFiles(): Promise<void> {

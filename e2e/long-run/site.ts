@@ -1,6 +1,6 @@
 // The cluster, its schedule, its users and its standby, all with short periods.
 
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import {
   applySecretsAndUsers,
   Backups,
@@ -27,7 +27,7 @@ export async function startSite(s3: TestS3): Promise<void> {
   await allowShortWindow();
   const secrets = {
     "root-login": { username: rootUser.name, password: rootUser.password },
-    "backup-key": { identity: await generateIdentity() },
+    "backup-key": { identity: await generateX25519Identity() },
   };
   const sides = [cluster, standby].map((it) => `${it.namespace}/${it.name}`);
   for (const side of [cluster, standby]) {

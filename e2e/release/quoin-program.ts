@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { freePorts } from "../../rigs/network/free-ports.ts";
 import { S3Server } from "../../rigs/storage/s3-server.ts";
 import { TraceCollector } from "../../rigs/trace-collector.ts";
@@ -35,7 +35,7 @@ export async function checkQuoin(t: TestContext, command: Command, folder: strin
     TMPDIR: "/data",
   });
   const at = `--endpoints=${member.endpoint}`;
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(join(folder, "identity"), identity);
   const storage = `s3://backups/a --s3-endpoint=${s3.endpoint} --identity-file=identity`;
   await run(`ctl put greeting hello ${at}`);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import { parseAllDocuments, stringify } from "yaml";
 import { root } from "../../rigs/checkout.ts";
 import { buildTools } from "../../rigs/commands.ts";
@@ -45,7 +45,7 @@ export class GitPair {
   static async create({ endpoint, env }: Storage): Promise<GitPair> {
     const [tools] = await buildTools(["flux-apply"]);
     const git = new GitPair(endpoint, `${tools}/flux-apply`);
-    writeFileSync(join(git.#folder, "identity"), await generateIdentity());
+    writeFileSync(join(git.#folder, "identity"), await generateX25519Identity());
     const script = [join(examples, "pair-secrets.sh"), ...sides, serverName];
     const printed = await execute(["env", "-C", git.#folder, "bash", ...script]);
     const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY } = env;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import { TcpProxy } from "../../rigs/network/tcp-proxy.ts";
 import { authority, leaf } from "../../rigs/tls/certificates.ts";
 import type { Issued } from "../../src/pki/index.ts";
@@ -51,7 +51,7 @@ export class TwoSites implements AsyncDisposable {
   /** The namespaces must exist. `bootstrap` is that of the first source. */
   async start(s3: TestS3, spec: object, bootstrap?: object): Promise<void> {
     const { serving, standby } = this;
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     const destination = s3.destination(bucket, "production");
     const encryption = { identitySecretRef: { name: "backup-key" } };
     const source = { location: { ...destination, cluster: pathOf(serving) } };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { fc } from "../../rigs/fast-check.ts";
 import { hasManifest, readCatalog } from "../../src/backup/catalog/catalog.ts";
 import { Keyring } from "../../src/backup/encryption/keyring.ts";
@@ -28,7 +28,7 @@ const sha256 = (bytes: Uint8Array): Buffer => createHash("sha256").update(bytes)
 const flipped = (bytes: Buffer, at: number): Buffer =>
   Buffer.from(bytes).fill(bytes.readUInt8(at) ^ 1, at, at + 1);
 
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const recipient = await identityToRecipient(identity);
 const keyring = new Keyring({
   recipients: [recipient],

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import {
   cutAtTime,
   endOfHistory,
@@ -161,7 +161,7 @@ test("the log survives the loss of its record, and a record of a newer format is
 });
 
 test("an encrypted log is merged without a key, needs one to be read, and takes no plain frame", async () => {
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const recipient = await identityToRecipient(identity);
   const { memory, store, archiver, merge, segments, bytesOf } = await begun(
     new Keyring({ recipients: [recipient], identities: new Map() }),

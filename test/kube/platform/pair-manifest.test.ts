@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import { findProgram } from "../../../rigs/kube/api-server.ts";
 import {
   api,
@@ -44,7 +44,7 @@ function sideIn(namespace: string): Promise<SwitchSide> {
 
 async function sharesSecrets(): Promise<void> {
   const cwd = server.folder;
-  writeFileSync(join(cwd, "identity"), await generateIdentity());
+  writeFileSync(join(cwd, "identity"), await generateX25519Identity());
   const PATH = `${dirname(findProgram("kubectl", "newest") ?? "")}:${process.env["PATH"]}`;
   const script = [join(examples, "pair-secrets.sh"), "shop", "dr", "etcd.example.com"];
   for (const namespace of ["shop", "dr"]) {

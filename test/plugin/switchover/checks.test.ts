@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { authority } from "../../../rigs/tls/certificates.ts";
 import { secret } from "../import/namespace.ts";
 import { certificate, Sites } from "./sites.ts";
 
 const line = "switchover orders --to=dr/orders --apply";
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const recipients = [await identityToRecipient(identity)];
 const schedule = ["EtcdBackupSchedule", "all"] as const;
 const otherCa = authority("other");

@@ -1,6 +1,6 @@
 /** Two clusters in memory, with a toy operator that takes one step whenever the plugin pauses. */
 
-import { generateIdentity } from "age-encryption";
+import { generateX25519Identity } from "age-encryption";
 import { authority, leaf } from "../../../rigs/tls/certificates.ts";
 import { quoinVersion } from "../../../src/lib/version.ts";
 import { type KubeApi, KubeError, type Resource } from "../../../src/operator/runtime/index.ts";
@@ -16,7 +16,7 @@ import { runPlugin } from "../../../src/plugin/index.ts";
 import type { Clock } from "../../../src/ports/index.ts";
 import { object, secret } from "../import/namespace.ts";
 
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const sharedCa = authority("shared");
 const clusterRef = { name: "orders" };
 const startMs = Date.parse("2026-12-26T13:00:00Z");

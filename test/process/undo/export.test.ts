@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import {
   createMembers,
   etcd,
@@ -33,7 +33,7 @@ before(async () => {
   await site.enableAuth("secret-user");
   await site.run(`${asRoot} quoin cap set secret-user --requests=1000`);
   await site.run(`${asRoot} quoin quota set secret-quota/ --bytes=1MiB`);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(join(site.folder, "identity"), identity);
   const sealed = `--encrypt-to=${await identityToRecipient(identity)}`;
   archiver = new Daemon(site, `${asRoot} quoin backup archive store --interval=1s ${sealed}`);

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { quoin } from "../../../rigs/members/member.ts";
 import { until } from "../../../rigs/until.ts";
 import { askRemotely, hashOfToken } from "../../../src/commands/look-back/index.ts";
@@ -19,7 +19,7 @@ const values = numbered("a/", 2500, 4000);
 
 before(async () => {
   site = await Site.start(quoin, ["--enable-v2"]);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(join(site.folder, "identity"), identity);
   mkdirSync(join(site.folder, "store"));
   const place = `--directory=${site.folder}/store --cluster=ns/orders`;
