@@ -2166,6 +2166,18 @@ spec:
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "Unused. Earlier operators have set it."}
+                site: {type: string, description: "Identifies this Kubernetes by a hash of its API server's CA. The cluster's backups record it."}
+                afterLoss:
+                  description: What the same manifests and Secrets would give if the namespace were lost now.
+                  type: object
+                  properties:
+                    outcome:
+                      description: >-
+                        Newest means that the newest stored state comes back unasked. Waits means that the cluster waits for a person.
+                        Empty means that it starts without data, and Older that it starts with an earlier state.
+                      type: string
+                    reason: {type: string, description: Names the cause of any outcome but Newest.}
+                    message: {type: string, description: Says the same in words.}
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string

@@ -56,6 +56,8 @@ export interface KeepingOptions {
   readonly lineage: string;
   /** The lineages that the cluster was restored from. */
   readonly ancestors?: readonly string[];
+  /** The Kubernetes that the Job runs in, from $BACKUP_SITE. */
+  readonly site?: string;
   /** `<namespace>/<name>`, as manifests have it. */
   readonly schedule?: string;
   /** Undefined when no rule is given. */

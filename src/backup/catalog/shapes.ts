@@ -76,6 +76,7 @@ export const originShape: Check = absentOr(
       }),
     ),
     places: absentOr(listOf(text)),
+    site: absentOr(text),
     entry: absentOr(
       objectOf({
         index: count,

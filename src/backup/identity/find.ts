@@ -41,7 +41,7 @@ import { hasItsId, type RunningCluster } from "./running.ts";
 export interface Identified {
   /** The labels to store. They fill in what the command line has left to defaults. */
   readonly labels: Labels & { readonly schedule?: string };
-  readonly origin: Pick<BackupOrigin, "identity" | "line" | "places">;
+  readonly origin: Pick<BackupOrigin, "identity" | "line" | "places" | "site">;
   /** Why the line is not known. */
   readonly problem?: string;
 }
@@ -62,12 +62,16 @@ export async function identify(
   connection: ClusterConnection,
   mayContinue = false,
 ): Promise<Identified> {
-  let origin: Identified["origin"] = {};
+  let origin: Identified["origin"] = options.site === undefined ? {} : { site: options.site };
   try {
     const own = await describe(options, connection);
     const { identity, addressHashes } = own;
     const parents = identity?.parents && { parents: identity.parents.slice(0, parentsMax) };
-    origin = { places: addressHashes, ...(identity && { identity: { ...identity, ...parents } }) };
+    origin = {
+      ...origin,
+      places: addressHashes,
+      ...(identity && { identity: { ...identity, ...parents } }),
+    };
     if (contents === undefined) return { labels: { lineage: options.lineage }, origin };
     const graph = graphOf({ prefix: own.prefix, contents });
     const { line, lineage, ancestors: found = [] } = await findLine(own, graph, connection);

@@ -840,6 +840,23 @@ export interface EtcdClusterStatus {
   /** Unused. Earlier operators have set it. */
   readonly upgradeImage?: string;
   /**
+   * Identifies this Kubernetes by a hash of its API server's CA. The cluster's backups record it.
+   */
+  readonly site?: string;
+  /** What the same manifests and Secrets would give if the namespace were lost now. */
+  readonly afterLoss?: {
+    /**
+     * Newest means that the newest stored state comes back unasked. Waits means that the cluster
+     * waits for a person. Empty means that it starts without data, and Older that it starts with an
+     * earlier state.
+     */
+    readonly outcome?: string;
+    /** Names the cause of any outcome but Newest. */
+    readonly reason?: string;
+    /** Says the same in words. */
+    readonly message?: string;
+  };
+  /**
    * Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they
    * run as 65532.
    */
