@@ -10,3 +10,9 @@
  * next empty start too.
  */
 export const annotationAcceptEmptyStart = "quoin.dev/accept-empty-start";
+
+/**
+ * Lets a new cluster start although the guard has objections. It is a comma-separated list of the
+ * values that the status offers, or the cluster's UID.
+ */
+export const annotationStartConsent = "quoin.dev/start-consent";
