@@ -1,11 +1,10 @@
-/**
- * Detects the settings that a new cluster takes from Kubernetes: DNS domain, IP families, user ids.
- */
+/** Detects what a cluster takes from Kubernetes: site, DNS domain, IP families and user ids. */
 
 import type { PlatformLatches } from "./cluster/plan/index.ts";
 import { findClusterDomain } from "./cluster-domain.ts";
 import type { OperatorOptions } from "./options.ts";
 import { type KubeApi, KubeError } from "./runtime/index.ts";
+import { siteOf } from "./site.ts";
 import { type EtcdCluster, lifeOf, type PodIds } from "./types/index.ts";
 
 /** OpenShift applies no security constraints in these, so it assigns no ids there. */
@@ -29,6 +28,10 @@ export class Platform {
     this.#api = api;
     this.#podIds = options.podIds;
     this.#clusterDomain = options.clusterDomain || findClusterDomain();
+  }
+
+  site(): Promise<string> {
+    return siteOf(this.#api.server());
   }
 
   /**

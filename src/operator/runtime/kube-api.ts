@@ -4,7 +4,7 @@
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
-import type { KubeConfig } from "@kubernetes/client-node";
+import type { Cluster, KubeConfig } from "@kubernetes/client-node";
 import { dialLookup } from "../../dns/index.ts";
 import { messageOf } from "../../lib/caught.ts";
 import { ApiServerTls } from "./api-server-tls.ts";
@@ -75,6 +75,7 @@ export interface KubeAccess extends Pick<KubeConfig, "getCurrentCluster" | "appl
 /** Requests to one API server. Every call throws KubeError, or the signal's reason. */
 export class KubeApi {
   readonly #access: KubeAccess;
+  readonly #cluster: Cluster;
   readonly #server: URL;
   readonly #retryAfter = new RetryAfter();
   readonly #tls: ApiServerTls;
@@ -86,6 +87,7 @@ export class KubeApi {
     if (cluster === null)
       throw new Error("choose a cluster: the kubeconfig has no current context");
     this.#access = access;
+    this.#cluster = cluster;
     this.#tls = new ApiServerTls(cluster);
     this.#timeoutMs = timeoutMs;
     this.#server = new URL(cluster.server);
@@ -98,6 +100,11 @@ export class KubeApi {
     signal?: AbortSignal,
   ): Promise<T> {
     return this.#json({ method: "GET", path: objectPath(resource, namespace, name), signal });
+  }
+
+  /** The API server's address and CA, as the kubeconfig or the service account has them. */
+  server(): Cluster {
+    return this.#cluster;
   }
 
   /** The discovery document of an API group; throws NotFound if it is not served. */

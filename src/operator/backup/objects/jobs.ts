@@ -18,6 +18,7 @@ import {
   type StorageAccess,
   scaledByQuota,
   scratch,
+  siteEnv,
   storageAccess,
   userEnv,
 } from "../../cluster/objects/index.ts";
@@ -330,7 +331,7 @@ export function jobPod(
   return backupPod(
     input,
     args,
-    access,
+    mergeAccess(access, { env: siteEnv(input.cluster) }),
     backupLabels(clusterRef.name, component, schedule),
     runsTrialRestore,
   );

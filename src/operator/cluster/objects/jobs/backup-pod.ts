@@ -5,6 +5,7 @@ import {
   fieldManager,
   labelManagedBy,
   type PodIds,
+  type V1EnvVar,
   type V1PodSpec,
   type V1ResourceRequirements,
 } from "../../../types/index.ts";
@@ -37,6 +38,10 @@ export const backupLabels = (
 export const scratch = "/scratch";
 /** Without requests, the pod would be evicted first from a full node. */
 const defaultResources = { requests: { cpu: "50m", memory: "128Mi" } };
+
+/** Tells a Job which Kubernetes it runs in. A variable, because older images refuse an unknown flag. */
+export const siteEnv = (cluster: EtcdCluster | undefined): V1EnvVar[] =>
+  cluster?.status?.site ? [{ name: "BACKUP_SITE", value: cluster.status.site }] : [];
 
 export interface BackupPodParams {
   readonly options: BackupOptions;

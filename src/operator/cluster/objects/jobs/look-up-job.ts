@@ -26,6 +26,7 @@ import {
 } from "../pod.ts";
 import { withVolumeJobExtras } from "../pod-extras.ts";
 import { keyAccess, storageAccess } from "../storage-access.ts";
+import { siteEnv } from "./backup-pod.ts";
 import { restorePodSpec, restoreTriesMax } from "./seed-job.ts";
 
 /** A storage, and what a Job needs to read it. */
@@ -124,7 +125,10 @@ export function searchPod(
     volumeMounts: [],
   });
   const settings = { ...search, source: { location: storage } };
-  const spec = restorePodSpec({ ...placed, restartPolicy, volumes: [] }, settings, env);
+  const spec = restorePodSpec({ ...placed, restartPolicy, volumes: [] }, settings, [
+    ...env,
+    ...siteEnv(cluster),
+  ]);
   const marks = [openShiftMetadata(cluster.status?.podIds), { labels: pod.labels ?? {} }, job, own];
   return {
     metadata: jobPodMetadata(labels, ...marks),

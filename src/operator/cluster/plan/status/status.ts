@@ -116,6 +116,7 @@ export function buildStatus(
     members: memberStatuses(facts, input.indexesAndSizesDue),
     ...(bootstrapped ? { bootstrapped } : {}),
     ...(lineage === undefined ? {} : { lineage }),
+    ...(context.site && { site: context.site }),
     ...(incident === undefined ? {} : { incident }),
     ...(failed === undefined ? {} : { failedTemplate: failed }),
     ...(awaited === undefined ? {} : { awaitingApproval: awaited }),
