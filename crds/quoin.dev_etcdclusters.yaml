@@ -1036,18 +1036,18 @@ spec:
                       enum: [Refuse, Adopt, Discard]
                     restore:
                       description: >-
-                        Starts the cluster from a backup of any cluster, or from an etcd snapshot file. It can be changed until
-                        the first member's volume is filled. Later changes have no effect.
+                        Starts the cluster from the newest state in the storages of its schedules. With a source, it starts from a backup of
+                        any cluster, or from an etcd snapshot file. It can be changed until the first member's volume is filled. Later changes have no effect.
                       type: object
-                      required: [source]
                       x-kubernetes-validations:
                         # With oldSelf, these rules and those of source let a manifest be applied over the fields of a restore or
                         # a switchover. See src/operator/cluster/plan/recovery/DESIGN.md#merged-restores.
                         - rule: >-
-                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || (has(self.source.location) && !has(self.source.location.key)) ||
+                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' ||
+                            (has(self.source.location) ? !has(self.source.location.key) : !has(self.source.backupRef) && !has(self.source.scheduleRef)) ||
                             ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
                           optionalOldSelf: true
-                          message: "give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
+                          message: "remove the source, give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
                         - rule: >-
                             !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc) ||
                             ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
@@ -1100,19 +1100,23 @@ spec:
                               enum: [IfSourceStopped, Force]
                         ifNoBackup:
                           description: >-
-                            Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if the storage was read and
+                            Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if every storage was read and
                             holds nothing of the cluster, so that one manifest serves the first day and a disaster.
                           type: string
                           enum: [Wait, StartEmpty]
                         source:
-                          description: The backup to restore. Set exactly one of backupRef, scheduleRef and location.
+                          description: >-
+                            The backup to restore. Without backupRef, scheduleRef and location, the cluster's schedules give the storages,
+                            the keys and the job settings.
                           type: object
+                          # The previous release's operator reads the source's fields without checking that there is a source.
+                          default: {}
                           x-kubernetes-validations:
                             - rule: >-
-                                [has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1 ||
+                                [has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() <= 1 ||
                                 (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
                               optionalOldSelf: true
-                              message: "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
+                              message: "name at most one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
                             - rule: >-
                                 !has(self.location) || !has(self.location.key) || !(has(self.location.cluster) || has(self.location.lineage)) ||
                                 (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))

@@ -97,8 +97,8 @@
   "All endpoints have the same scheme."
 "write an endpoint as http://HOST:PORT or https://HOST:PORT":
   "`http://HOST:PORT` or `https://HOST:PORT`."
-"give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup":
-  "StartEmpty needs a source.location without key."
+"remove the source, give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup":
+  "StartEmpty excludes backupRef, scheduleRef and location.key."
 "use s3, gcs or azure with ifNoBackup StartEmpty: a volume comes back empty with its namespace, and the cluster would start without its data":
   "StartEmpty needs s3, gcs or azure, because a volume is lost with its namespace."
 "remove ifNoBackup: a cluster with a target, a history or standby must not start empty":
@@ -109,6 +109,8 @@
   "standby excludes a target."
 "remove promote or takeOver: takeOver waits for the source's handover, and promote does without it":
   "promote and takeOver exclude each other."
+"name at most one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)":
+  "At most one of backupRef, scheduleRef and location."
 "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)":
   "Exactly one of backupRef, scheduleRef and location."
 "remove location.key, or location.cluster and location.lineage: those choose a backup only if there is no key":

@@ -83,7 +83,7 @@ fields:
     note: A backup that the operator takes before it stops a cluster's members.
   bootstrap.import.backup: {note: Mode Join needs this or `skipBackup`.}
   import.tlsSecretRef: {note: Mode Join uses the certificates of spec.tls on both sides.}
-  bootstrap.restore: {name: BootstrapRestore}
+  bootstrap.restore: {name: BootstrapRestore, required: [source]}
   restore.standby: {name: StandbySpec}
   standby.replaces:
     note: >-

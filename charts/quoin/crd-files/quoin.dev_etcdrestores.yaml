@@ -88,7 +88,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 source:
-                  description: The backup to restore. Set exactly one of backupRef, scheduleRef and location.
+                  description: The backup to restore.
                   type: object
                   x-kubernetes-validations:
                     - rule: "[has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1"

@@ -145,7 +145,7 @@ test("an edit of the manifest itself is refused if a disaster would refuse it", 
   for (const [restore, message] of [
     [{ standby: {} }, /must not start empty/],
     [{ source: { location: { key } } }, /without key/],
-    [{ source: { scheduleRef: { name: "a" } } }, /exactly one source/],
+    [{ source: { scheduleRef: { name: "a" } } }, /at most one source/],
     [{ source: { location: { pvc: { claimName: "a" } } } }, /exactly one storage/],
   ] as const) {
     await assert.rejects(edit("edited-day", { bootstrap: { restore } }), message);

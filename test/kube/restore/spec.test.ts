@@ -97,7 +97,7 @@ test("the API server keeps what was asked for, and checks spec.bootstrap.restore
   const restore = { source: { backupRef: { name: "a" }, location } };
   await refused(
     api.create(resources.etcdClusters, make("bad", { bootstrap: { restore } })),
-    /exactly one source/,
+    /at most one source/,
   );
   const good = { source: { location }, revisionBump: 0, job: { scratchSize: "1Gi" } };
   const asked = make("first", { paused: true, bootstrap: { restore: good } });

@@ -721,7 +721,6 @@ export interface SourceLocation {
   readonly lineage?: string;
 }
 
-/** The backup to restore. Set exactly one of backupRef, scheduleRef and location. */
 export interface RestoreSource {
   readonly backupRef?: ObjectRef;
   /** The newest verified backup of this schedule, or its newest archived state. */
@@ -751,8 +750,9 @@ export interface RestoreSource {
 }
 
 /**
- * Starts the cluster from a backup of any cluster, or from an etcd snapshot file. It can be changed
- * until the first member's volume is filled. Later changes have no effect.
+ * Starts the cluster from the newest state in the storages of its schedules. With a source, it
+ * starts from a backup of any cluster, or from an etcd snapshot file. It can be changed until the
+ * first member's volume is filled. Later changes have no effect.
  */
 export interface BootstrapRestore {
   /**
@@ -761,12 +761,15 @@ export interface BootstrapRestore {
    */
   readonly standby?: StandbySpec;
   /**
-   * Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if the
+   * Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if every
    * storage was read and holds nothing of the cluster, so that one manifest serves the first day
    * and a disaster.
    */
   readonly ifNoBackup?: "Wait" | "StartEmpty";
-  /** The backup to restore. Set exactly one of backupRef, scheduleRef and location. */
+  /**
+   * The backup to restore. Without backupRef, scheduleRef and location, the cluster's schedules
+   * give the storages, the keys and the job settings.
+   */
   readonly source: RestoreSource;
   /**
    * Added to the restored revision, so that no client sees one revision with two contents. After an
@@ -1118,8 +1121,9 @@ export interface EtcdClusterSpec {
      */
     readonly existingVolumes?: "Refuse" | "Adopt" | "Discard";
     /**
-     * Starts the cluster from a backup of any cluster, or from an etcd snapshot file. It can be
-     * changed until the first member's volume is filled. Later changes have no effect.
+     * Starts the cluster from the newest state in the storages of its schedules. With a source, it
+     * starts from a backup of any cluster, or from an etcd snapshot file. It can be changed until
+     * the first member's volume is filled. Later changes have no effect.
      */
     readonly restore?: BootstrapRestore;
   };
@@ -1203,7 +1207,7 @@ export interface EtcdRestoreSpec {
    * validated when the cluster is created.
    */
   readonly clusterSpec?: EtcdClusterSpec;
-  /** The backup to restore. Set exactly one of backupRef, scheduleRef and location. */
+  /** The backup to restore. */
   readonly source: RestoreSource;
   /**
    * For mode InPlace. Allows a backup of this other cluster, as NAMESPACE/NAME. By default only the
