@@ -10,6 +10,7 @@ export * from "./import.ts";
 export * from "./jobs/backup-pod.ts";
 export * from "./jobs/claim-job.ts";
 export * from "./jobs/claims.ts";
+export * from "./jobs/folders.ts";
 export * from "./jobs/handover-job.ts";
 export * from "./jobs/inspect-job.ts";
 export * from "./jobs/look-up-job.ts";

@@ -13,8 +13,8 @@ import {
   type RestoreSettings,
   sideOf,
 } from "../../../types/index.ts";
+import { folderName } from "../../objects/index.ts";
 import type { Facts } from "../facts/facts.ts";
-import { folderName } from "../seed/source.ts";
 
 /** The folder of one cluster name, and the settings with which a restore reads it. */
 export interface SearchedFolder {

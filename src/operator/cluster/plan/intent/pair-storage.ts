@@ -21,7 +21,7 @@ import {
   upgradeImage,
   withLines,
 } from "../../../types/index.ts";
-import type { StorageReader } from "../../objects/index.ts";
+import { loaderSettings, readerSettings, type StorageReader } from "../../objects/index.ts";
 import type { Observed } from "../../observe/types.ts";
 
 /** The schedule whose storage the pair uses, or a message that says what to fix. */
@@ -62,20 +62,14 @@ type PairRestore = BootstrapRestore & { readonly source: { readonly location: So
  */
 export function pairRestore(
   cluster: EtcdCluster,
-  { spec }: EtcdBackupSchedule,
+  schedule: EtcdBackupSchedule,
   standby?: StandbySpec,
 ): PairRestore {
   const given = cluster.spec.bootstrap?.restore;
-  const identitySecretRef =
-    spec.encryption?.identitySecretRef ?? given?.encryption?.identitySecretRef;
-  // A backup's Job needs far less memory than one that loads the data.
-  const { resources: _, ...placed } = spec.job ?? {};
-  const job = given?.job ?? (spec.job && placed);
   const followed = standby && otherSideOf(cluster);
   return {
-    source: { location: { ...spec.destination, ...(followed && { cluster: followed }) } },
-    ...(identitySecretRef && { encryption: { identitySecretRef } }),
-    ...(job && { job }),
+    source: { location: { ...schedule.spec.destination, ...(followed && { cluster: followed }) } },
+    ...loaderSettings(givenToPair(cluster, schedule), schedule),
     ...(given?.revisionBump && { revisionBump: given.revisionBump }),
     ...(standby && { standby }),
   };
@@ -86,9 +80,13 @@ export function pairRestore(
  * resources of the schedule's Jobs, which a ResourceQuota may demand.
  */
 export function pairReader(cluster: EtcdCluster, schedule: EtcdBackupSchedule): StorageReader {
-  const { source, encryption } = pairRestore(cluster, schedule);
-  const job = cluster.spec.bootstrap?.restore?.job ?? schedule.spec.job;
-  return { storage: source.location, ...(encryption && { encryption }), ...(job && { job }) };
+  const settings = readerSettings(givenToPair(cluster, schedule), schedule);
+  return { storage: schedule.spec.destination, ...settings };
+}
+
+/** The schedule's private key goes first, because spec.bootstrap may name that of other data. */
+function givenToPair({ spec }: EtcdCluster, { spec: { encryption } }: EtcdBackupSchedule) {
+  return { ...spec.bootstrap?.restore, ...(encryption?.identitySecretRef && { encryption }) };
 }
 
 /**

@@ -20,7 +20,7 @@ import {
   type Transition,
   targetOf,
 } from "../../../types/index.ts";
-import { bootstrapRequest, revisionBump, storageUri } from "../../objects/index.ts";
+import { bootstrapRequest, folderName, revisionBump } from "../../objects/index.ts";
 import { problemOfLastAttempt } from "../facts/degraded.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import { beginTransition, isInProgress } from "../facts/phases.ts";
@@ -106,15 +106,6 @@ export function removeLookUp(facts: Facts): Plan | undefined {
   const state = syncJob(undefined, facts.observed.lookUpJob);
   if (state.kind !== "Delete") return undefined;
   return stepPlan(state.step, "CleaningUp", `deleting Job ${state.job.name}`);
-}
-
-/**
- * The place in a storage that has the backups of one cluster name. It includes the endpoint, because
- * two servers may have buckets with the same name.
- */
-export function folderName(storage: BackupDestination, cluster: string): string {
-  const { endpoint } = storage.s3 ?? storage.gcs ?? storage.azure ?? {};
-  return storageUri(storage, cluster) + (endpoint ? ` at ${endpoint}` : "");
 }
 
 /**
