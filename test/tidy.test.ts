@@ -112,6 +112,7 @@ const packages: Record<string, string[]> = {
   "age-encryption": ["backup"],
   "@azure/identity": ["backup"],
   "@azure/storage-blob": ["backup"],
+  croner: ["operator"],
   "@exodus/bytes/encoding-lite.js": ["lib", "ctl"],
   "@google-cloud/storage": ["backup"],
   "@kubernetes/client-node": ["operator", "plugin"],

@@ -288,7 +288,8 @@ export interface EtcdBackupScheduleSpec {
   /**
    * The maximum age of the newest verified backup (recovery point objective). BackupReady is False
    * when the backup is older. With continuous, status.archive.completeTime counts if it is newer.
-   * The minimum is 60, or 30 with continuous.
+   * The minimum is 60, or 30 with continuous. Without this field, BackupReady is False after two
+   * missed runs.
    */
   readonly rpoSeconds?: number;
 }
