@@ -270,8 +270,16 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {
   readonly kind: "newest";
   readonly pair?: PairQuestion;
+  readonly survey?: SurveyQuestion;
   /** Asks only for what the name had before this lineage. */
   readonly beforeLineage?: string;
+}
+
+/** The cluster that asks what its name had before it. */
+export interface SurveyQuestion extends Pick<KeepingOptions, "site"> {
+  readonly lineage: string;
+  /** A volume has no folder until the first write, so a missing one is empty. */
+  readonly isVolume?: boolean;
 }
 
 interface VerifyOptions {

@@ -66,6 +66,8 @@ export async function runJob(
           options.pair,
           job,
         );
+      if (options.survey !== undefined)
+        return (await import("./look-up/survey.ts")).survey(options, options.survey, job);
       if (options.beforeLineage !== undefined)
         return (await import("./look-up/earlier.ts")).findEarlier(
           options,

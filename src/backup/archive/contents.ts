@@ -79,6 +79,8 @@ export interface ArchivedHistory extends HistoryLog {
   readonly rejections: readonly string[];
   /** The keys of the notes about log that was encrypted for other recipients (sealed.ts), in order. */
   readonly sealed: readonly string[];
+  /** The keys of the notes that an archiver has stopped in order (stops.ts), in order. */
+  readonly stops: readonly string[];
   /**
    * The parts of the log without a hole, oldest first. More than one run means that a segment is
    * missing.
@@ -173,7 +175,7 @@ function ownerByBase(id: string, base: Manifest): HistoryOwner {
 function historyOf(
   prefix: string,
   owner: HistoryOwner,
-  { segments, proofs, rejections, sealed }: HistoryObjects,
+  { segments, proofs, rejections, sealed, stops }: HistoryObjects,
   named: readonly BackupWithManifest[],
 ): ArchivedHistory {
   const isRejected = (object: Segment | Manifest): boolean =>
@@ -196,6 +198,7 @@ function historyOf(
     bases,
     rejections,
     sealed,
+    stops,
     segments: segments.filter((it) => !isRejected(it)),
     damagedSegments: segments.filter(isRejected),
     basesOfOtherLog: basesOfOtherLog.map(({ key }) => key),

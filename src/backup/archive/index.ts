@@ -53,4 +53,5 @@ export {
 export { writeRejection } from "./rejections.ts";
 export { byEnd } from "./runs.ts";
 export { readSealed, type SealedLog, writeSealed } from "./sealed.ts";
+export { wasStopped, writeStop } from "./stops.ts";
 export { canContinue, type NewSegment, writeSegment } from "./write.ts";

@@ -10,6 +10,7 @@ import {
   type ArchivePlace,
   historyKey,
   historyOfKey,
+  isStopKey,
   logPrefix,
   parseProofName,
   parseSealedName,
@@ -32,6 +33,8 @@ export interface HistoryObjects extends ListedLog {
   readonly rejections: string[];
   /** The keys of the notes about log that was encrypted for other public keys (sealed.ts). */
   readonly sealed: string[];
+  /** The keys of the notes that an archiver has stopped in order (stops.ts). */
+  readonly stops: string[];
 }
 
 /** By the ID of the history. */
@@ -68,6 +71,7 @@ export async function listInto(
     else if (object.key === historyKey(prefix, id)) group.record = object;
     else if (object.key.includes(`/${id}/rejected/`)) group.rejections.push(object.key);
     else if (parseSealedName(object.key)) group.sealed.push(object.key);
+    else if (isStopKey(object.key)) group.stops.push(object.key);
   }
 }
 
@@ -77,6 +81,7 @@ const noObjects = (): HistoryObjects => ({
   proofs: [],
   rejections: [],
   sealed: [],
+  stops: [],
 });
 
 /**

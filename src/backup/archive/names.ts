@@ -6,6 +6,7 @@
  *   <history>/proofs/<time>-<from index>-<to index>-<from>-<to>-<milliseconds>-<passed|failed>.json
  *   <history>/rejected/<name of a segment or a backup>.json
  *   <history>/sealed/<hash of the recipients>-<index>.json
+ *   <history>/stopped/<last>-<end>.json
  *   handovers/<id>.<ready|outcome>.json (handovers.ts)
  *   handovers/<id>.<ready|outcome>.json.vote-<round>-<hash> (../storage/first-writer.ts)
  *
@@ -124,10 +125,19 @@ export function parseSealedName(key: string): { whose: string; index: number } |
   return whose === undefined ? undefined : { whose, index: Number(index) };
 }
 
+export const stopsPrefix = (prefix: string, id: string): string =>
+  `${historyFolder(prefix, id)}stopped/`;
+
+/** These keys sort like the ends of the log that they name. */
+export const stopKey = (prefix: string, id: string, last: number, endMs: number): string =>
+  `${stopsPrefix(prefix, id)}${padded(last)}-${padded(endMs)}.json`;
+
+export const isStopKey = (key: string): boolean => /\/stopped\/\d{16}-\d{16}\.json$/.test(key);
+
 /** The history that a key below the archive belongs to. */
 export function historyOfKey(prefix: string, key: string): string | undefined {
   const pattern =
-    /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs|rejected|sealed)\/[^/]+)$/;
+    /^(?:histories\/([0-9a-f]{16})\.json|([0-9a-f]{16})\/(?:log|proofs|rejected|sealed|stopped)\/[^/]+)$/;
   const [, ofRecord, ofFolder] = pattern.exec(key.slice(archivePrefix(prefix).length)) ?? [];
   return ofRecord ?? ofFolder;
 }

@@ -8,6 +8,8 @@
  */
 
 import { once } from "node:events";
+import { messageOf } from "../../lib/caught.ts";
+import { type ArchivePlace, writeStop } from "../archive/index.ts";
 import type { ArchiverStatus } from "../archive-types.ts";
 import { readTlsFiles } from "../cluster/choose-member.ts";
 import { EpochWatch } from "../epochs/watch.ts";
@@ -22,6 +24,7 @@ import { logStatus, statusOf } from "./status.ts";
 import { SuccessorWatch } from "./successor.ts";
 import { Clocks } from "./times.ts";
 import { Upkeep } from "./upkeep.ts";
+import type { SegmentWriter } from "./writer.ts";
 
 /** The job's destination must outlive its signal, because the last segment is stored after that. */
 export async function runArchiver(
@@ -74,6 +77,7 @@ export async function runArchiver(
     ending.abort();
     await Promise.all([reader.writer?.finish(), upkeep.runningBase]);
   }
+  if (options.site !== undefined && reader.writer) await noteStop(store, reader.writer, job);
   const { lastRestorableTime, problem } = status();
   const stopped =
     lastRestorableTime === undefined
@@ -84,6 +88,19 @@ export async function runArchiver(
     message: problem === undefined ? stopped : `${stopped} The archiver was failing: ${problem}`,
     seconds: job.steps.seconds(),
   };
+}
+
+/** Only a new cluster of another site reads the note, so the command line stores none. */
+async function noteStop(
+  store: ArchivePlace,
+  writer: SegmentWriter,
+  { logger }: Job,
+): Promise<void> {
+  try {
+    await writeStop(store, writer.history.id, writer.progress.stored);
+  } catch (error) {
+    logger.warn("cannot note that the archiver has stopped", { error: messageOf(error) });
+  }
 }
 
 /** A proof replays segments that another run has encrypted, so it needs a private key. */

@@ -18,6 +18,12 @@ export const sequenceOf = (object: Ordered): number =>
 export const newestFirst = (a: Manifest, b: Manifest): number =>
   sequenceOf(b) - sequenceOf(a) || Number(a.key < b.key) - Number(a.key > b.key);
 
+/** Whether the ID proves that the cluster started empty, and was not restored. */
+export const beganEmpty = ({ origin }: Pick<Manifest, "origin">): boolean =>
+  origin?.identity !== undefined &&
+  !origin.identity.isLate &&
+  origin.identity.parentRevision === undefined;
+
 /** How many ancestors a manifest or a report names. Older ones are found through their manifests. */
 export const ancestorsMax = 16;
 
@@ -27,6 +33,10 @@ export const ancestorsMax = 16;
  */
 export const isSafetyBackup = ({ backup, schedule }: Named): boolean =>
   schedule === undefined && /-safety-[0-9a-f]{5}$/.test(backup);
+
+/** The operator took it before it stopped the members for a hibernation. */
+export const isHibernationBackup = ({ backup, schedule }: Named): boolean =>
+  schedule === undefined && /-hibernation-[0-9a-z]{8}$/.test(backup);
 
 /** The operator took it before a deletion, a restore or a demotion, so no later backup has its data. */
 export const isFinalOrSafety = (manifest: Named): boolean =>

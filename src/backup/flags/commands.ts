@@ -247,6 +247,7 @@ export const backupCommands = {
       ...choiceFlags,
       lineage,
       ...["--other-side=NS/NAME", "--keep=own|other", "--may-begin"].map(pairFlag),
+      flag("--survey=LINEAGE", "", { hidden: true }),
       flag("--before-lineage=ID", "", { hidden: true }),
       ...storageFlags,
     ],

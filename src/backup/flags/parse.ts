@@ -14,7 +14,7 @@ import type { BackupCommandName } from "./commands.ts";
 import { claimOptions, handOverOptions, pairQuestionOf, reopenOptions } from "./handover.ts";
 import { choiceOf, keyOf, keysOf, named, optional, scratchDirOf, sourceOf } from "./recurring.ts";
 import { archiveTargetOf, pullOptions, restoreOptions, standbyOptions } from "./restoring.ts";
-import { archiveOptions, keepingOptions, saveOptions } from "./storing.ts";
+import { archiveOptions, keepingOptions, saveOptions, surveyOf } from "./storing.ts";
 import { checkEmpty, doubtfulAges, refuseGarbled, storingCommands } from "./typed.ts";
 import { FlagValues, invalid } from "./values.ts";
 
@@ -97,6 +97,7 @@ function commandOptions(
         ...choiceOf(flags),
         ...optional("target", archiveTargetOf(flags, env)),
         ...optional("pair", pairQuestionOf(flags)),
+        ...optional("survey", surveyOf(flags, destination, env)),
         ...optional("beforeLineage", flags.get("before-lineage")),
       };
     case "verify": {

@@ -10,6 +10,7 @@ export * from "./invariants.ts";
 export * from "./kinship.ts";
 export { areContinuous, areOneFamily, hasStoredSince, lastMsOf } from "./lines.ts";
 export * from "./logs.ts";
+export * from "./marks.ts";
 export * from "./pair-sides.ts";
 export * from "./parents.ts";
 export * from "./rivals.ts";

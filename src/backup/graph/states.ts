@@ -32,11 +32,7 @@ export const revisionOf = (state: StoredState): number =>
 export const idUnlessLate = ({ origin }: StoredState): string | undefined =>
   origin?.identity?.isLate ? undefined : origin?.identity?.id;
 
-/** Whether the ID proves that the cluster started empty, and was not restored. */
-export const beganEmpty = ({ origin }: Pick<Manifest, "origin">): boolean =>
-  origin?.identity !== undefined &&
-  !origin.identity.isLate &&
-  origin.identity.parentRevision === undefined;
+export { beganEmpty } from "../catalog/manifests.ts";
 
 export const unique = <T>(all: readonly (T | undefined)[]): T[] =>
   [...new Set(all)].filter((it) => it !== undefined);

@@ -17,7 +17,7 @@ import type { Job } from "../job.ts";
 
 const pollMs = 1000;
 /** An idle cluster's archiver pauses for up to five minutes. */
-const waitMsMax = 6 * 60_000;
+export const waitMsMax = 6 * 60_000;
 /** A target time may be this far ahead of this machine's clock. */
 const skewMs = 5000;
 

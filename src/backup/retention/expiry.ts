@@ -189,6 +189,7 @@ export function expiredKeys(
     return [
       ...[...expired, ...damaged, ...outdated].map(({ key }) => key),
       ...history.sealed.filter((key) => !sealed.includes(key)),
+      ...(isFullyExpired ? history.stops : history.stops.slice(0, -1)),
       ...idleRejections(history, prefix, isFullyExpired),
       ...(isFullyExpired ? [historyKey(prefix, id)] : []),
     ];
