@@ -17,6 +17,10 @@ spec:
 # Backup schedules by name. Each is the spec of an EtcdBackupSchedule without clusterRef. The object is called
 # <cluster>-<name>. This is a map, so that a second values file can override a single field.
 #
+# Beside a schedule to a bucket, the chart sets spec.bootstrap.restore.ifNoBackup to StartEmpty. A new cluster then
+# starts from the newest state in the schedules' storages, or empty if they have nothing of it.
+# It sets nothing if spec.bootstrap has an import, a standby or a source, or is written as {}.
+#
 # schedules:
 #   nightly:
 #     schedule: "0 3 * * *"
@@ -35,12 +39,8 @@ spec:
 #       retention: {keepLast: 7}
 schedules: {}
 
-# A key of schedules, such as nightly. A new cluster then starts from its newest verified backup in that schedule's
-# destination, with the schedule's encryption and job. It starts empty only if the storage has nothing of it.
-# The destination cannot be a pvc. Fields of spec.bootstrap.restore override the ones that this sets.
-# With spec.bootstrap.restore.standby, or a target such as source.targetTime, the cluster never starts empty.
-# It has no effect while spec.bootstrap.import is set.
-# spec.pair restores by itself. Beside it, this acts only if the pair's storage has nothing of either side.
+# A key of schedules, such as nightly. Its destination, encryption and job complete a spec.bootstrap.restore that has
+# standby, or a source.location with only a key or a lineage. The destination cannot be a pvc.
 restoreFromSchedule: ""
 
 # NetworkPolicies for the members and the Jobs. DNS is always allowed. Each list replaces its default.

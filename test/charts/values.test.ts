@@ -60,56 +60,83 @@ test("the test Pod, which cannot be changed, gets a new name with a new spec", {
   assert.notEqual(await pod({ watchNamespaces: ["a"] }), await pod({}));
 });
 
-test("restoreFromSchedule reuses a schedule's storage, keys and Job settings", {
+const destination = { s3: { bucket: "vault", prefix: "p" } };
+const shared = {
+  encryption: { identitySecretRef: { name: "k" } },
+  job: { serviceAccountName: "a" },
+};
+const nightly = { schedule: "@daily", destination, ...shared };
+const local = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };
+const startEmpty = { ifNoBackup: "StartEmpty" };
+
+const bootstrapOf = async (values: object): Promise<unknown> =>
+  (await render("etcd-cluster", values)).get("EtcdCluster r")?.spec.bootstrap;
+
+test("a schedule to a bucket makes a new cluster start from its data", { skip }, async () => {
+  for (const schedules of [{ nightly }, { local, nightly: { ...nightly, verify: "None" } }])
+    assert.deepEqual(await bootstrapOf({ schedules }), { restore: startEmpty });
+  assert.equal(await bootstrapOf({ schedules: { local } }), undefined);
+
+  const beside = (bootstrap: object) =>
+    bootstrapOf({ schedules: { nightly }, spec: { bootstrap } });
+  assert.deepEqual(await beside({ existingVolumes: "Adopt", restore: shared }), {
+    existingVolumes: "Adopt",
+    restore: { ...shared, ...startEmpty },
+  });
+  for (const own of [
+    {},
+    { import: { endpoints: ["http://db:2379"], skipBackup: true } },
+    { restore: { ifNoBackup: "Wait" } },
+    { restore: { source: { location: destination } } },
+    { restore: { source: { targetRevision: 5 } } },
+    { restore: { source: { scheduleRef: { name: "other" } }, standby: {} } },
+  ]) {
+    assert.deepEqual(await beside(own), own);
+  }
+});
+
+test("restoreFromSchedule gives its schedule's settings only where a location is needed", {
   skip,
 }, async () => {
-  const destination = { s3: { bucket: "vault", prefix: "p" } };
-  const shared = {
-    encryption: { identitySecretRef: { name: "k" } },
-    job: { serviceAccountName: "a" },
-  };
-  const schedules = { nightly: { schedule: "@daily", destination, ...shared } };
-  const values = { schedules, restoreFromSchedule: "nightly" };
-  const restore = { source: { location: destination }, ifNoBackup: "StartEmpty", ...shared };
-  assert.deepEqual((await render("etcd-cluster", values)).get("EtcdCluster r")?.spec.bootstrap, {
-    restore,
+  const values = { schedules: { nightly }, restoreFromSchedule: "nightly" };
+  const withRestore = (restore: object) =>
+    bootstrapOf({ ...values, spec: { bootstrap: { restore } } });
+  assert.deepEqual(await bootstrapOf(values), { restore: startEmpty });
+  assert.deepEqual(await bootstrapOf({ ...values, spec: { bootstrap: {} } }), {
+    restore: startEmpty,
+  });
+  assert.deepEqual(await withRestore({ source: {}, encryption: shared.encryption }), {
+    restore: { source: {}, encryption: shared.encryption, ...startEmpty },
+  });
+  assert.deepEqual(await withRestore({ source: { location: { lineage: "x" } } }), {
+    restore: { ...shared, ...startEmpty, source: { location: { ...destination, lineage: "x" } } },
   });
 
-  const bootstrap = {
-    existingVolumes: "Adopt",
-    restore: { source: { location: { lineage: "x" } } },
-  };
-  const objects = await render("etcd-cluster", { ...values, spec: { bootstrap } });
-  assert.deepEqual(objects.get("EtcdCluster r")?.spec.bootstrap, {
-    existingVolumes: "Adopt",
-    restore: { ...restore, source: { location: { ...destination, lineage: "x" } } },
-  });
-  assert.deepEqual(objects.get("EtcdBackupSchedule r-nightly")?.spec.destination, destination);
-
-  // The definition refuses StartEmpty beside a key.
-  const pinned = { bootstrap: { restore: { source: { location: { key: "k" } } } } };
-  const older = await render("etcd-cluster", { ...values, spec: pinned });
-  assert.deepEqual(older.get("EtcdCluster r")?.spec.bootstrap, {
+  // The definition refuses StartEmpty beside a key, a standby or a target.
+  assert.deepEqual(await withRestore({ source: { location: { key: "k" } } }), {
     restore: { ...shared, source: { location: { ...destination, key: "k" } } },
   });
-
-  // It also refuses StartEmpty beside these.
-  for (const asked of [{ standby: {}, source: {} }, { source: { targetRevision: 5 } }]) {
-    const spec = { bootstrap: { restore: asked } };
-    const made = (await render("etcd-cluster", { ...values, spec })).get("EtcdCluster r");
-    assert.deepEqual(made?.spec.bootstrap, {
-      restore: { ...shared, ...asked, source: { location: destination, ...asked.source } },
-    });
-  }
+  assert.deepEqual(await withRestore({ standby: {}, source: {} }), {
+    restore: { ...shared, standby: {}, source: { location: destination } },
+  });
+  const target = { source: { targetRevision: 5 } };
+  assert.deepEqual(await withRestore(target), { restore: target });
 
   const misspelt = await template("etcd-cluster", { ...values, restoreFromSchedule: "daily" });
   assert.match(misspelt.errors, /no schedule daily/);
-  const nightly = { schedule: "@daily", destination: { pvc: { claimName: "c" } } };
-  const volume = await template("etcd-cluster", { ...values, schedules: { nightly } });
+  const volume = await template("etcd-cluster", { ...values, schedules: { nightly: local } });
   assert.match(volume.errors, /would come back empty/);
-  const unverified = { nightly: { ...schedules.nightly, verify: "None" } };
-  const unproven = await template("etcd-cluster", { ...values, schedules: unverified });
-  assert.match(unproven.errors, /takes only verified backups/);
+});
+
+test("the schedules are in the cluster's sync wave", { skip }, async () => {
+  const wave = { "argocd.argoproj.io/sync-wave": "-1" };
+  const annotations = { ...wave, "helm.sh/resource-policy": "keep" };
+  const objects = await render("etcd-cluster", { annotations, schedules: { nightly, local } });
+  assert.deepEqual(objects.get("EtcdBackupSchedule r-local")?.metadata.annotations, wave);
+  assert.deepEqual(objects.get("EtcdBackupSchedule r-nightly")?.metadata.annotations, {
+    ...wave,
+    "quoin.dev/encrypted": "true",
+  });
 });
 
 test("a pair must name the release's cluster", { skip }, async () => {
@@ -119,6 +146,8 @@ test("a pair must name the release's cluster", { skip }, async () => {
   const values = { spec: { pair }, schedules: { all }, restoreFromSchedule: "all" };
   const made = (await render("etcd-cluster", values)).get("EtcdCluster r");
   assert.deepEqual(made?.spec.pair, pair);
+  const source = { location: all.destination };
+  assert.deepEqual(made?.spec.bootstrap, { restore: { source, ...startEmpty } });
   const renamed = await template("etcd-cluster", { ...values, name: "other" });
   assert.match(renamed.errors, /put \S+\/other into spec.pair.sides/);
 });

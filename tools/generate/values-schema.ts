@@ -63,7 +63,8 @@ export function valuesSchema(definitions: readonly Definition[]): string {
       },
       restoreFromSchedule: {
         ...text,
-        description: "The key in schedules whose newest verified backup a new cluster starts from.",
+        description:
+          "The key in schedules whose storage a standby or a location in spec.bootstrap.restore uses.",
       },
       schedules: {
         type: "object",

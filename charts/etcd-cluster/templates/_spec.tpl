@@ -1,31 +1,37 @@
-{{/* The cluster's spec, with the bootstrap.restore that restoreFromSchedule stands for. */}}
+{{/*
+The cluster's spec. Beside a schedule to a bucket, a new cluster starts from its stored data, or empty if
+there is none. An import, a standby, a source of the user's own and an empty spec.bootstrap stay as they are.
+*/}}
 {{- define "etcd-cluster.spec" -}}
 {{- $spec := .Values.spec }}
-{{- with and (not (dig "bootstrap" "import" "" $spec)) .Values.restoreFromSchedule }}
-  {{- $schedule := get (default dict $.Values.schedules) . }}
-  {{- if not $schedule }}
-    {{- fail (printf "set restoreFromSchedule to a key of schedules: there is no schedule %s" .) }}
+{{- $bootstrap := default dict $spec.bootstrap }}
+{{- $source := dig "restore" "source" dict $bootstrap }}
+{{- $isStandby := hasKey (default dict $bootstrap.restore) "standby" }}
+{{- $isOff := and (hasKey $spec "bootstrap") (not $bootstrap) (not .Values.restoreFromSchedule) }}
+{{- $restore := dict }}
+{{- if not (or $bootstrap.import $isOff) }}
+  {{- with .Values.restoreFromSchedule }}
+    {{- $schedule := get (default dict $.Values.schedules) . }}
+    {{- if not $schedule }}
+      {{- fail (printf "set restoreFromSchedule to a key of schedules: there is no schedule %s" .) }}
+    {{- end }}
+    {{- if $schedule.destination.pvc }}
+      {{- fail (printf "set restoreFromSchedule to a schedule with s3, gcs or azure: the volume of %s would come back empty with its namespace" .) }}
+    {{- end }}
+    {{- /* A location and a standby need the storage. The standby of a pair would start again if its job changed. */}}
+    {{- if or $source.location $isStandby $spec.pair }}
+      {{- $restore = set (pick $schedule "encryption" "job") "source" (dict "location" $schedule.destination) }}
+      {{- $source = ternary $source (omit $source "location") (hasKey (default dict $source.location) "key") }}
+    {{- end }}
   {{- end }}
-  {{- if hasKey $schedule.destination "pvc" }}
-    {{- fail (printf "set restoreFromSchedule to a schedule with s3, gcs or azure: the volume of %s would come back empty with its namespace" .) }}
+  {{- range .Values.schedules }}
+    {{- if not (or .destination.pvc $source $isStandby) }}
+      {{- $_ := set $restore "ifNoBackup" "StartEmpty" }}
+    {{- end }}
   {{- end }}
-  {{- if eq (toString $schedule.verify) "None" }}
-    {{- fail (printf "set verify of schedule %s to Checksum or Restore: restoreFromSchedule takes only verified backups" .) }}
-  {{- end }}
-  {{- $restore := pick $schedule "encryption" "job" }}
-  {{- $_ := set $restore "source" (dict "location" $schedule.destination) }}
-  {{- if not (or (dig "bootstrap" "restore" "source" "location" "key" "" $spec) (include "etcd-cluster.hasTargetOrStandby" $)) }}
-    {{- $_ = set $restore "ifNoBackup" "StartEmpty" }}
-  {{- end }}
-  {{- $bootstrap := mergeOverwrite (dict "restore" (deepCopy $restore)) (default dict $spec.bootstrap) }}
-  {{- $spec = set (omit $spec "bootstrap") "bootstrap" $bootstrap }}
+{{- end }}
+{{- with $restore }}
+  {{- $spec = set (omit $spec "bootstrap") "bootstrap" (mergeOverwrite (dict "restore" (deepCopy .)) $bootstrap) }}
 {{- end }}
 {{- toYaml $spec }}
-{{- end -}}
-
-{{- /* Not empty if the restore names a point in the archive, or makes a standby. */}}
-{{- define "etcd-cluster.hasTargetOrStandby" -}}
-{{- $restore := dig "bootstrap" "restore" dict .Values.spec }}
-{{- $target := pick (default dict $restore.source) "targetTime" "targetRevision" "targetIndex" "history" }}
-{{- if or $target (hasKey $restore "standby") }}true{{ end }}
 {{- end -}}

@@ -39,10 +39,14 @@ metadata:
     {{- end }}
     app.kubernetes.io/instance: {{ $.Release.Name }}
     helm.sh/chart: {{ include "etcd-cluster.chart" $ }}
+  {{- /* A new cluster waits for its schedules, so Argo CD must not hold them back for a later wave. */}}
+  {{- $annotations := pick (default dict $.Values.annotations) "argocd.argoproj.io/sync-wave" }}
   {{- if hasKey $spec "encryption" }}
   {{- /* If the CRD lacks the field, Helm 3 only warns and drops it. The operator then sees the annotation, and takes no backup. */}}
-  annotations:
-    quoin.dev/encrypted: "true"
+  {{- $_ := set $annotations "quoin.dev/encrypted" "true" }}
+  {{- end }}
+  {{- with $annotations }}
+  annotations: {{ toJson . }}
   {{- end }}
 spec:
   clusterRef: {name: {{ $name }}}
