@@ -22,6 +22,7 @@ import { observeRestore } from "../../../src/operator/restore/observe.ts";
 import type { RestorePlan } from "../../../src/operator/restore/plan/types.ts";
 import { KubeError, type Resource, timeText } from "../../../src/operator/runtime/index.ts";
 import {
+  annotationStartConsent,
   apiVersion,
   type EtcdBackup,
   type EtcdRestore,
@@ -433,4 +434,41 @@ test("a backup that does not fit fails its request before anything is created", 
   }
   // No --size holds this, so the user gets a cluster in which to set the quota.
   assert.equal(fresh.later(5, { report: holding(3e9) }).status.source?.sizes?.liveBytes, 3e9);
+});
+
+test("only the plugin's request for a named state gives its new cluster a consent, and only once", async () => {
+  const file = { location: { ...storage, key: "old.db" } };
+  const writtenBy = (manager: string, field: string) => ({
+    manager,
+    fieldsV1: { "f:spec": { [`f:${field}`]: {} } },
+  });
+  const plugin = [writtenBy("quoin-operator", "source")];
+  const git = [writtenBy("argocd-controller", "source"), writtenBy("quoin-operator", "cancel")];
+  for (const [source, managedFields, targetUID, isGiven] of [
+    [file, plugin, undefined, true],
+    [{ backupRef: { name: "b" } }, plugin, undefined, true],
+    [{ location: storage, history: "h1" }, plugin, undefined, true],
+    [{ scheduleRef: { name: "nightly" }, targetRevision: 5 }, plugin, undefined, true],
+    [{ scheduleRef: { name: "nightly" } }, plugin, undefined, false],
+    [{ location: { ...storage, lineage: "x" } }, plugin, undefined, false],
+    [file, git, undefined, false],
+    [file, plugin, "u-new", false],
+  ] as const) {
+    const asked = request({ mode: "NewCluster", source });
+    const found = { ...file, uri: "s3://b/p/old.db" };
+    const restore: EtcdRestore = {
+      ...asked,
+      metadata: { ...asked.metadata, managedFields },
+      status: { phase: "Restoring", source: found, ...(targetUID && { targetUID }) },
+    };
+    const built = buildCluster(restore);
+    const planWith = async (more: object) => {
+      const annotations = { ...built.metadata.annotations, ...more };
+      const made = { ...built, metadata: { ...built.metadata, uid: "u-new", annotations } };
+      const { consentFor, status } = planRestore(await observe(restore, made));
+      return [consentFor?.metadata.uid, status.targetUID];
+    };
+    assert.deepEqual(await planWith({}), isGiven ? ["u-new", undefined] : [undefined, "u-new"]);
+    assert.deepEqual(await planWith({ [annotationStartConsent]: "u-new" }), [undefined, "u-new"]);
+  }
 });

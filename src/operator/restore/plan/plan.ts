@@ -13,6 +13,7 @@ import { requestOf } from "../../cluster/observe/index.ts";
 import { copiedStatus } from "../../record.ts";
 import {
   advise,
+  annotationStartConsent,
   cancelledMessage,
   commandRemedy,
   conditionOf,
@@ -21,7 +22,9 @@ import {
   explain,
   explainStop,
   hasNote,
+  isFromPlugin,
   type Message,
+  namesState,
   prefixed,
   restoredBy,
   sideOf,
@@ -113,6 +116,11 @@ function newCluster(observed: ObservedRestore): RestorePlan {
       explainStop(what, "create an EtcdRestore with another name in spec.clusterRef"),
     );
   }
+  // The consent is given once, before the UID is latched, because a corrected source may remove it.
+  const { uid, annotations } = cluster.metadata;
+  const hasChosen = isFromPlugin(restore) && namesState(restore.spec.source);
+  if (hasChosen && targetUID === undefined && annotations?.[annotationStartConsent] !== uid)
+    return { status: restore.status ?? {}, consentFor: cluster, requeueMs: soonMs };
   const transition = cluster.status?.transition;
   const { newClusterToken: token, phase } = restore.status ?? {};
   if (phase === "Growing" && token !== undefined && transition?.token !== token)

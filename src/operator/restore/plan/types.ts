@@ -24,6 +24,8 @@ export interface RestorePlan {
   readonly make?: KubeObject;
   /** Deleted after status is written, unless it has changed since it was read. */
   readonly remove?: KubeObject;
+  /** The new cluster. It gets its own UID as the consent to start with the chosen state. */
+  readonly consentFor?: EtcdCluster;
   /** After status is written, delete the Job that searched the storage for the backup. */
   readonly deletesLookUpJob?: boolean;
   /** Absent once the restore has ended. */
