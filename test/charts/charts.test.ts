@@ -179,7 +179,8 @@ test("etcd-cluster renders the cluster and its schedules as they are given", { s
   const spec = { replicas: 5, storage: { size: "20Gi" }, etcdOptions: { quotaBackendBytes: 8e9 } };
   const nightly = { schedule: "0 3 * * *", destination: { s3: { bucket: "backups" } } };
   const objects = await render("etcd-cluster", { name: "orders", spec, schedules: { nightly } });
-  assert.deepEqual(objects.get("EtcdCluster orders")?.spec, spec);
+  const bootstrap = { restore: { ifNoBackup: "StartEmpty" } };
+  assert.deepEqual(objects.get("EtcdCluster orders")?.spec, { ...spec, bootstrap });
   assert.deepEqual(objects.get("EtcdBackupSchedule orders-nightly")?.spec, {
     clusterRef: { name: "orders" },
     ...nightly,
