@@ -1047,6 +1047,20 @@ spec:
                         mode: {type: string}
                         until: {type: string, format: date-time}
                 consecutiveFailures: {type: integer, format: int32}
+                stored:
+                  description: The newest state that this schedule has stored. The cluster's status.afterLoss is predicted from it.
+                  type: object
+                  properties:
+                    folder: {type: string, description: "After an edit of the destination, it is the old one until the new one has a state."}
+                    time: {type: string, format: date-time, description: "Absent while the archive grows. archive.completeTime then has the time."}
+                    key: {type: string, description: "Set for a backup."}
+                    revision: {type: integer, format: int64, description: "Set for a backup."}
+                    history: {type: string, description: "Set for the archive."}
+                    lineage: {type: string}
+                    site: {type: string, description: "Stands for the Kubernetes that has stored it."}
+                    encrypted: {type: boolean}
+                    recipients: {type: array, items: {type: string}, description: "A backup's public keys. A long key is abbreviated."}
+                    problem: {type: string, description: "Why a restore would not take it unasked: Unverified or Ambiguous."}
                 reverify:
                   description: The last check of spec.reverify that went through all backups.
                   type: object
@@ -1107,6 +1121,7 @@ spec:
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
                     upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
+                    hasRestoreProblem: {type: boolean, description: "A restore would refuse, or lack this cluster's newest state. upkeepProblem says why."}
                     successor:
                       description: A standby that was promoted from the cluster while that is open, and that stores in this storage.
                       type: object

@@ -98,6 +98,8 @@ export interface ArchiverStatus {
   readonly upkeepProblem?: string;
   /** `upkeepProblem` as data, if it has an option. */
   readonly upkeepFacts?: readonly Span[];
+  /** A plain restore would not give this cluster's newest state. `upkeepProblem` says why. */
+  readonly hasRestoreProblem?: boolean;
   readonly successor?: Successor;
   /** The newest epoch of the cluster's pair. Absent outside a pair, and while the storage fails. */
   readonly turn?: NewestEpoch;

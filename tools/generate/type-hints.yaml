@@ -150,6 +150,12 @@ fields:
   firstSource: {note: It is the port's first source.}
   refusedPlaintext: {type: boolean | undefined, note: "If allowPlaintext is omitted, plain text then stays refused."}
   status.plainClients: {name: PlainClients, required: [count, addresses]}
+  status.afterLoss: {name: AfterLoss, required: [outcome, message]}
+  afterLoss.outcome: {enum: [Newest, Waits, Empty, Older]}
+  afterLoss.reason:
+    enum:
+      [AmbiguousSource, DataOfOtherSite, ImageTooOld, Import, IssuerRefused, KeyMissing, LeftoverSource, NewDestination, NoBootstrap,
+      NoSchedule, NothingStored, NotVerified, OnlyVolumes, PublicKeysOnly, SecretMissing, Standby]
   status.quota: {name: QuotaStatus, required: [limitBytes, usedBytes, usedPercent]}
   status.grownSizeBytes: {note: Only a lower storage.maxSize lowers it.}
   status.memoryRequestMiB: {note: "Absent in clusters of older operators, whose request is fixed."}
@@ -278,6 +284,8 @@ fields:
   status.copy: {name: CopyStatus, required: [jobUID, digest, endTime, message, consecutiveFailures]}
   copy.digest: {note: The backup counts by its UID. A new Job is due when the digest changes.}
   status.archive: {type: ArchiveStatus}
+  status.stored: {name: StoredStatus, required: [folder]}
+  stored.problem: {enum: [Unverified, Ambiguous]}
   EtcdBackupSchedule.status.conditions: {type: Condition<"schedule">}
 
   # EtcdRestore

@@ -688,6 +688,8 @@ spec:
                       type: string
                 possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
                 warning: {type: string, description: "The backup is stored, but a restore may refuse or may not give the wanted data."}
+                outlook: {type: string, description: "What a restore would have taken just after this backup. Newest means this backup or a later state. Unverified and Other come with a warning."}
+                site: {type: string, description: "Stands for the Kubernetes that the backup was taken in."}
                 progress:
                   description: How far the Job's present step is.
                   type: object

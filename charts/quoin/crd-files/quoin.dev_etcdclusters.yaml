@@ -2182,6 +2182,9 @@ spec:
                       type: string
                     reason: {type: string, description: Names the cause of any outcome but Newest.}
                     message: {type: string, description: Says the same in words.}
+                    problem:
+                      description: What you can mend today, and how. While it is set, BackupReady of the cluster's schedules is False.
+                      type: string
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string

@@ -94,6 +94,7 @@ export function statusOf(
     ...(proven && { proven }),
     ...(proofProblem && { proofProblem }),
     ...(unproven && { unproven }),
+    ...(upkeep.restoreWarning && !reader.isHandedOver && { hasRestoreProblem: true }),
     ...(successor && !reader.isHandedOver && { successor }),
     ...(turn && { turn }),
     ...(upkeepProblem && { upkeepProblem: String(upkeepProblem).slice(0, problemLengthMax) }),

@@ -12,13 +12,10 @@ import type { KeyOptions } from "../options.ts";
 import type { Manifest, PassedVerification } from "../types.ts";
 import { joined, say, variant } from "../wording.ts";
 import type { AgeKeys } from "./key-files.ts";
+import { abbreviatedKey } from "./public-keys.ts";
 
 type Chunks = AsyncIterable<Uint8Array>;
 type Described = Pick<Manifest, "key" | "encryption">;
-
-/** A post-quantum key has 2,000 characters. Its end is a checksum. */
-const abbreviated = (key: string): string =>
-  key.length <= 80 ? key : `${key.slice(0, 40)}...${key.slice(-16)}`;
 
 const readKeys = async (options: KeyOptions): Promise<AgeKeys> =>
   (await import("./key-files.ts")).readKeys(options);
@@ -90,7 +87,7 @@ export class Keyring {
   /** For the manifest. Undefined if this Job does not encrypt. */
   get encryption(): Manifest["encryption"] {
     const { recipients } = this.#keys;
-    return recipients.length === 0 ? undefined : { recipients: recipients.map(abbreviated) };
+    return recipients.length === 0 ? undefined : { recipients: recipients.map(abbreviatedKey) };
   }
 
   get hasPrivateKeys(): boolean {
@@ -160,7 +157,7 @@ export class Keyring {
   }
 
   get #names(): string[] {
-    return [...this.#keys.identities.keys()].map(abbreviated);
+    return [...this.#keys.identities.keys()].map(abbreviatedKey);
   }
 
   #missing({ key, encryption }: Described): BackupError {

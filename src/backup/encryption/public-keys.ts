@@ -9,3 +9,7 @@ export async function publicKeysIn(text: string): Promise<string[]> {
   );
   return (await Promise.all(keys)).filter((key) => key.startsWith("age1"));
 }
+
+/** A post-quantum key has 2,000 characters. Its end is a checksum. */
+export const abbreviatedKey = (key: string): string =>
+  key.length <= 80 ? key : `${key.slice(0, 40)}...${key.slice(-16)}`;

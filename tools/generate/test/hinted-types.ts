@@ -183,6 +183,7 @@ export type EtcdBackupSchedule_status_archive = NoMismatch<Mismatch<ArchiveStatu
   readonly proofProblem?: string;
   readonly unproven?: string;
   readonly upkeepProblem?: string;
+  readonly hasRestoreProblem?: boolean;
   readonly successor?: {
     readonly cluster?: string;
     readonly history?: string;

@@ -50,6 +50,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
     proofProblem: textOf(proofProblem, textMax),
     unproven: textOf(unproven, wordMax),
     upkeepProblem: textOf(upkeep ? jobFact(upkeep) : upkeepProblem, textMax),
+    hasRestoreProblem: logged["hasRestoreProblem"] === true || undefined,
     successor: successorOf(fieldsOf(successor)),
   };
   // The round trip removes undefined fields. A state or a cause that only a later release knows is

@@ -21,6 +21,7 @@ export * from "./last-backup.ts";
 export * from "./member.ts";
 export * from "./memory.ts";
 export * from "./names.ts";
+export * from "./jobs/needed-secrets.ts";
 export * from "./pod.ts";
 export * from "./pod-extras.ts";
 export * from "./quota.ts";

@@ -29,6 +29,7 @@ import type {
 } from "../../types/index.ts";
 import type { ClusterRecord, SecretVersions, SetRecord } from "../objects/index.ts";
 import type { LastBackup } from "./last-backup.ts";
+import type { NamedSecrets } from "./recovery/named-secrets.ts";
 import type { Resolution } from "./recovery/source.ts";
 import type { ObservedStandby } from "./recovery/standby.ts";
 import type { ObservedTls } from "./secrets.ts";
@@ -396,6 +397,10 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly earlierJob?: ObservedStandaloneJob | undefined;
   /** All schedules of the cluster, by name. */
   readonly schedules?: readonly EtcdBackupSchedule[];
+  /** For status.afterLoss: the Secrets that the manifests name. They may be five minutes old. */
+  readonly namedSecrets?: NamedSecrets | undefined;
+  /** For status.afterLoss: the schedule of another cluster that source.scheduleRef names. */
+  readonly sourceSchedule?: EtcdBackupSchedule | undefined;
   /** All backups of the cluster. Empty unless an incident is open. */
   readonly backups?: readonly EtcdBackup[];
   /**

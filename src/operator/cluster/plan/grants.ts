@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import {
   advise,
   type ClusterGrant,
+  type EtcdCluster,
   explain,
   hasPassedImportCheck,
   type IssuerRef,
@@ -53,7 +54,7 @@ export function hasOrdered(
 }
 
 /** For the issuers and Service types that the manifest names. */
-const grantsInSpec = ({ cluster }: Facts): ClusterGrant[] =>
+export const grantsInSpec = (cluster: EtcdCluster): ClusterGrant[] =>
   [
     ...portNames.map((it) => issuerGrant(it, certificateSourceInSpec(cluster, it)?.issuerRef)),
     serviceGrant("clientService", cluster.spec.clientService?.type),
@@ -86,14 +87,14 @@ function grantsInUse(facts: Facts): ClusterGrant[] {
 export function grantsOf(facts: Facts): ClusterGrant[] {
   const { cluster, observed } = facts;
   const inUse = grantsInUse(facts);
-  return distinct([...grantsInSpec(facts), ...issuerGrants(facts, () => true), ...inUse]).filter(
+  return distinct([...grantsInSpec(facts.cluster), ...issuerGrants(facts, () => true), ...inUse]).filter(
     (grant) => mayUse(observed.confinement, cluster, grant, has(inUse, grant)),
   );
 }
 
 /** Leaves out what the cluster neither has nor may get, because that is reported as a refusal. */
 export function unlistedProblem(facts: Facts): Problem | undefined {
-  const unlisted = grantsInSpec(facts).filter((it) => !isListed(facts.observed.confinement, it));
+  const unlisted = grantsInSpec(facts.cluster).filter((it) => !isListed(facts.observed.confinement, it));
   if (unlisted.length === 0) return undefined;
   const held = [...grantsOf(facts), ...grantsInUse(facts)];
   const kept = unlisted.filter((it) => has(held, it));

@@ -1,5 +1,6 @@
 /** Computes a cluster's next step and its status from an observation. Pure. */
 
+export { predictLoss } from "./after-loss/predict.ts";
 export { objectText } from "./apply.ts";
 export { stepFailure } from "./facts/degraded.ts";
 export { isFitToLead } from "./facts/facts.ts";

@@ -85,6 +85,13 @@ export interface EtcdBackupStatus {
   readonly possiblyStale?: boolean;
   /** The backup is stored, but a restore may refuse or may not give the wanted data. */
   readonly warning?: string;
+  /**
+   * What a restore would have taken just after this backup. Newest means this backup or a later
+   * state. Unverified and Other come with a warning.
+   */
+  readonly outlook?: string;
+  /** Stands for the Kubernetes that the backup was taken in. */
+  readonly site?: string;
   /** How far the Job's present step is. */
   readonly progress?: WorkProgress;
   /** When progress last advanced. */
@@ -93,6 +100,31 @@ export interface EtcdBackupStatus {
   readonly reason?: Reason<"backup", "Complete">;
   readonly message?: string;
   readonly conditions?: readonly Condition<"backup">[];
+}
+
+/**
+ * The newest state that this schedule has stored. The cluster's status.afterLoss is predicted from
+ * it.
+ */
+export interface StoredStatus {
+  /** After an edit of the destination, it is the old one until the new one has a state. */
+  readonly folder: string;
+  /** Absent while the archive grows. archive.completeTime then has the time. */
+  readonly time?: string;
+  /** Set for a backup. */
+  readonly key?: string;
+  /** Set for a backup. */
+  readonly revision?: number;
+  /** Set for the archive. */
+  readonly history?: string;
+  readonly lineage?: string;
+  /** Stands for the Kubernetes that has stored it. */
+  readonly site?: string;
+  readonly encrypted?: boolean;
+  /** A backup's public keys. A long key is abbreviated. */
+  readonly recipients?: readonly string[];
+  /** Why a restore would not take it unasked: Unverified or Ambiguous. */
+  readonly problem?: "Unverified" | "Ambiguous";
 }
 
 /** The last check of spec.reverify that went through all backups. */
@@ -139,6 +171,11 @@ export interface EtcdBackupScheduleStatus {
   /** What the newest successful backup stored. */
   readonly lastArtifact?: BackupArtifact;
   readonly consecutiveFailures?: number;
+  /**
+   * The newest state that this schedule has stored. The cluster's status.afterLoss is predicted
+   * from it.
+   */
+  readonly stored?: StoredStatus;
   /** The last check of spec.reverify that went through all backups. */
   readonly reverify?: ReverifyStatus;
   /** The EtcdBackups that are damaged or may be. They do not count as verified. */
@@ -221,6 +258,25 @@ export interface EmptyStart {
   readonly lookedIn?: string;
   /** The searches for earlier data in the other folders that the source and the schedules name. */
   readonly searches?: readonly EarlierSearch[];
+}
+
+/** What the same manifests and Secrets would give if the namespace were lost now. */
+export interface AfterLoss {
+  /**
+   * Newest means that the newest stored state comes back unasked. Waits means that the cluster
+   * waits for a person. Empty means that it starts without data, and Older that it starts with an
+   * earlier state.
+   */
+  readonly outcome: "Newest" | "Waits" | "Empty" | "Older";
+  /** Names the cause of any outcome but Newest. */
+  readonly reason?: "AmbiguousSource" | "DataOfOtherSite" | "ImageTooOld" | "Import" | "IssuerRefused" | "KeyMissing" | "LeftoverSource" | "NewDestination" | "NoBootstrap" | "NoSchedule" | "NothingStored" | "NotVerified" | "OnlyVolumes" | "PublicKeysOnly" | "SecretMissing" | "Standby";
+  /** Says the same in words. */
+  readonly message: string;
+  /**
+   * What you can mend today, and how. While it is set, BackupReady of the cluster's schedules is
+   * False.
+   */
+  readonly problem?: string;
 }
 
 /**
@@ -844,18 +900,7 @@ export interface EtcdClusterStatus {
    */
   readonly site?: string;
   /** What the same manifests and Secrets would give if the namespace were lost now. */
-  readonly afterLoss?: {
-    /**
-     * Newest means that the newest stored state comes back unasked. Waits means that the cluster
-     * waits for a person. Empty means that it starts without data, and Older that it starts with an
-     * earlier state.
-     */
-    readonly outcome?: string;
-    /** Names the cause of any outcome but Newest. */
-    readonly reason?: string;
-    /** Says the same in words. */
-    readonly message?: string;
-  };
+  readonly afterLoss?: AfterLoss;
   /**
    * Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they
    * run as 65532.

@@ -25,14 +25,21 @@ import { loaderSettings, readerSettings, type StorageReader } from "../../object
 import type { Observed } from "../../observe/types.ts";
 
 /** The schedule whose storage the pair uses, or a message that says what to fix. */
-export function pairSchedule({ cluster, handover }: Observed): EtcdBackupSchedule | Explanation {
+export const pairSchedule = ({ cluster, handover }: Observed): EtcdBackupSchedule | Explanation =>
+  pairScheduleOf(cluster, handover?.schedules ?? []);
+
+/** `archiving` are the cluster's schedules that have spec.continuous. */
+export function pairScheduleOf(
+  cluster: EtcdCluster,
+  archiving: readonly EtcdBackupSchedule[],
+): EtcdBackupSchedule | Explanation {
   const { sides = [], scheduleRef } = cluster.spec.pair ?? {};
   if (!sides.includes(sideOf(cluster)))
     return explainStop(
       `spec.pair.sides names only ${sides.join(" and ")}`,
       `put ${sideOf(cluster)} into spec.pair.sides`,
     );
-  const [schedule, second] = (handover?.schedules ?? []).filter(
+  const [schedule, second] = archiving.filter(
     ({ metadata: { name } }) => (scheduleRef?.name ?? name) === name,
   );
   if (schedule === undefined)

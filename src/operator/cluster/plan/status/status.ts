@@ -22,6 +22,7 @@ import {
   selectorText,
 } from "../../objects/index.ts";
 import type { Observed, ObservedMember } from "../../observe/types.ts";
+import { afterLossOf } from "../after-loss/status.ts";
 import { emptyStartOf } from "../empty-start/record.ts";
 import { lacksAccess } from "../facts/credentials.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "../facts/facts.ts";
@@ -87,6 +88,7 @@ export function buildStatus(
     waitingSince: _waiting,
     standby: _standby,
     role: _role,
+    afterLoss: _afterLoss,
     emptyStart: _empty,
     ...kept
   } = old;
@@ -100,6 +102,7 @@ export function buildStatus(
   const { progress } = input.plan;
   const standby = standbyStatus(facts);
   const handover = handoverStatus(facts);
+  const afterLoss = afterLossOf(facts);
   const emptyStart = emptyStartOf(facts);
   const quota = quotaStatus(facts, input.indexesAndSizesDue);
   const tolerated = toleratedStorage(facts, input.indexesAndSizesDue);
@@ -129,6 +132,7 @@ export function buildStatus(
     ...(standby === undefined ? {} : { standby }),
     ...(handover === undefined ? {} : { handover }),
     ...(emptyStart === undefined ? {} : { emptyStart }),
+    ...(afterLoss === undefined ? {} : { afterLoss }),
     ...importStatus(facts, input.plan),
     ...tlsStatus(facts),
     ...settledConsents(facts),
