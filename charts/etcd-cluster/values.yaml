@@ -19,7 +19,7 @@ spec:
 #
 # Beside a schedule to a bucket, the chart sets spec.bootstrap.restore.ifNoBackup to StartEmpty. A new cluster then
 # starts from the newest state in the schedules' storages, or empty if they have nothing of it.
-# It sets nothing if spec.bootstrap has an import, a standby or a source, or is written as {}.
+# It sets nothing beside spec.pair, or if spec.bootstrap has an import, a standby or a source, or is written as {}.
 #
 # schedules:
 #   nightly:

@@ -8,6 +8,7 @@ import { buildArchiver } from "../../src/operator/backup/objects/archiver.ts";
 import { buildDeleteJob, buildSaveJob } from "../../src/operator/backup/objects/jobs.ts";
 import {
   buildInspectJob,
+  buildLookUpJob,
   buildSeedJob,
   buildStatefulSet,
 } from "../../src/operator/cluster/objects/index.ts";
@@ -113,7 +114,10 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
   const { spec } = buildArchiver({ schedule: schedule(), cluster: cluster(), defaultImage: "" });
   const archiver = { labels: spec?.template.metadata?.labels };
   assert.deepEqual(open(archiver, member), [2379]);
-  for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver]) {
+  const search = { storage: { s3: { bucket: "b" } }, command: ["newest"] };
+  const lookUp =
+    buildLookUpJob(cluster(), cluster(), search, "image").spec?.template.metadata ?? {};
+  for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver, lookUp]) {
     assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443, 5353], []]);
   }
 });

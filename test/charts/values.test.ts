@@ -148,6 +148,7 @@ test("a pair must name the release's cluster", { skip }, async () => {
   assert.deepEqual(made?.spec.pair, pair);
   const source = { location: all.destination };
   assert.deepEqual(made?.spec.bootstrap, { restore: { source, ...startEmpty } });
+  assert.equal(await bootstrapOf({ ...values, restoreFromSchedule: "" }), undefined);
   const renamed = await template("etcd-cluster", { ...values, name: "other" });
   assert.match(renamed.errors, /put \S+\/other into spec.pair.sides/);
 });

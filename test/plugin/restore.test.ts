@@ -55,3 +55,40 @@ test("--lineage and --source-cluster choose in a schedule's storage, with its ke
   assert.deepEqual((await requested({ schedule }))?.source, { scheduleRef: { name: schedule } });
   await assert.rejects(requested({ backup: "one", lineage: "l" }), /remove --lineage/);
 });
+
+test("a corrected source keeps the UID as a consent only if it names a state", async () => {
+  const annotations = {
+    "quoin.dev/restored-by": "shop/guess/1",
+    "quoin.dev/start-consent": "lost-site-r7-0123456789,u1",
+  };
+  const failing = {
+    metadata: { name: "orders", namespace: "shop", uid: "u1", annotations },
+    spec: { bootstrap: { restore: { source: { location: { ...destination, key: "k" } } } } },
+    status: {
+      clusterToken: "t",
+      seed: "a",
+      transition: { phase: "Restoring" },
+      conditions: [{ type: "Degraded", status: "True", reason: "RestoreFailed" }],
+    },
+  };
+  for (const [flags, consent] of [
+    [{ backup: "one" }, "lost-site-r7-0123456789,u1"],
+    [{ schedule: "nightly" }, "lost-site-r7-0123456789"],
+  ] as const) {
+    let written: Record<string, unknown> = {};
+    const api = {
+      get: async (_: unknown, namespace: string, name: string) =>
+        name === "orders" ? failing : { metadata: { namespace, name }, spec },
+      setFields: async (_: unknown, _cluster: unknown, fields: typeof written) => {
+        written = fields;
+      },
+    };
+    const context = { api, namespace: "shop", stdout: () => {} };
+    await restore(
+      { cluster: "orders", flags } as CommandLine,
+      context as unknown as CommandContext,
+    );
+    const wanted = { ...annotations, "quoin.dev/start-consent": consent };
+    assert.deepEqual(written["/metadata/annotations"], wanted);
+  }
+});

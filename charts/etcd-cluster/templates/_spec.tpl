@@ -1,13 +1,14 @@
 {{/*
 The cluster's spec. Beside a schedule to a bucket, a new cluster starts from its stored data, or empty if
-there is none. An import, a standby, a source of the user's own and an empty spec.bootstrap stay as they are.
+there is none. An import, a pair and a standby find their data themselves. A source of the user's own, and an
+empty spec.bootstrap, stay as they are.
 */}}
 {{- define "etcd-cluster.spec" -}}
 {{- $spec := .Values.spec }}
 {{- $bootstrap := default dict $spec.bootstrap }}
 {{- $source := dig "restore" "source" dict $bootstrap }}
 {{- $isStandby := hasKey (default dict $bootstrap.restore) "standby" }}
-{{- $isOff := and (hasKey $spec "bootstrap") (not $bootstrap) (not .Values.restoreFromSchedule) }}
+{{- $isOff := and (or $spec.pair (and (hasKey $spec "bootstrap") (not $bootstrap))) (not .Values.restoreFromSchedule) }}
 {{- $restore := dict }}
 {{- if not (or $bootstrap.import $isOff) }}
   {{- with .Values.restoreFromSchedule }}
