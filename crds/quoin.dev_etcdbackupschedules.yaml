@@ -712,7 +712,7 @@ spec:
                   description: While true, no new backup and no new check of reverify starts. A running Job continues.
                   type: boolean
                 immediate:
-                  description: Takes one backup as soon as the schedule is created, unless it is created suspended.
+                  description: Takes one backup as soon as the schedule is created, unless it is created suspended. A restored cluster and a new destination are backed up at once without it.
                   type: boolean
                 startingDeadlineSeconds:
                   description: How late a backup may start after its scheduled time. A later one is skipped.
@@ -1084,6 +1084,22 @@ spec:
                     restoreProblem: {type: string, description: "Set if a plain restore from the second storage would refuse, or lack the newest backup."}
                     consecutiveFailures: {type: integer, format: int32}
                     lastSuccessfulTime: {type: string, format: date-time}
+                extra:
+                  description: The cluster and the destination as they were last seen. A change can make the schedule take a backup out of turn.
+                  type: object
+                  properties:
+                    clusterID: {type: string}
+                    destination: {type: string, description: "A digest of the storage's address."}
+                    hibernated: {type: boolean}
+                    due:
+                      description: The backup that the schedule owes. Absent once it or a later one has succeeded.
+                      type: object
+                      properties:
+                        cause: {type: string, description: "Immediate, Restored, Moved or Woken."}
+                        since: {type: string, format: date-time}
+                        backup: {type: string, description: "The EtcdBackup of the present or next try."}
+                        failures: {type: integer, format: int32, description: "The tries end after 30 failures."}
+                        retryTime: {type: string, format: date-time}
                 archive:
                   description: The last report of the archiver of spec.continuous. It stays when the archiver or the cluster is gone.
                   type: object

@@ -174,7 +174,7 @@ test("a blocked hibernation goes on when the backup is no longer asked for", () 
 const clusterIn = (phase: HibernationStatus["phase"]) =>
   records.cluster({ hibernation: { phase, since: now, backup: "last", schedule: "nightly" } });
 
-test("a schedule takes the last backup, pauses, and catches up after the hibernation", () => {
+test("a schedule takes the last backup, and pauses during the hibernation", () => {
   const schedule = records.schedule({ rpoSeconds: 3600 }, { cronJob: "nightly-backup" });
   const backups = [records.done("old", 5, "verified")];
   const cronJobOf = (cluster = records.cluster()) => buildCronJob(schedule, cluster, "quoin:dev");
@@ -189,12 +189,8 @@ test("a schedule takes the last backup, pauses, and catches up after the hiberna
   assert.equal(resting.step, undefined);
   assert.partialDeepStrictEqual(resting.status.conditions?.[0], { status: "True" });
   assert.equal(plan({ cluster: clusterIn("Waking"), cronJob }).step, undefined);
-  assert.partialDeepStrictEqual(plan({ cronJob }).step, creates("nightly-wake-0"));
-  const made = [...backups, records.backup({}, {}, { name: "nightly-wake-0" })];
   const resumes = { kind: "apply", object: { spec: { suspend: false } } };
-  assert.partialDeepStrictEqual(plan({ cronJob, backups: made }).step, resumes);
-  const fresh = [records.done("new", 0.5, "verified")];
-  assert.partialDeepStrictEqual(plan({ cronJob, backups: fresh }).step, resumes);
+  assert.partialDeepStrictEqual(plan({ cronJob }).step, resumes);
 });
 
 test("a backup of a hibernated cluster gets no Job", () => {

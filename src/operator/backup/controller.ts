@@ -152,14 +152,18 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
       return all.map((key) => key.slice(within.length));
     }
     if (object.kind === resources.etcdClusters.kind)
-      return this.#schedulesOfHibernating(object as EtcdCluster);
+      return this.#schedulesToWake(object as EtcdCluster);
     if (object.kind === "Pod" && labelOf(object, labelComponent) !== componentArchiver) return [];
     return [labelOf(object, labelSchedule)];
   }
 
-  /** The schedules of a cluster that uses hibernation. Other changes can wait for the next reconcile. */
-  #schedulesOfHibernating({ metadata, spec, status }: EtcdCluster): string[] {
-    if ((spec.hibernation ?? status?.hibernation) === undefined) return [];
+  /**
+   * The schedules of a cluster that may need an extra backup now. Other changes can wait for the
+   * next reconcile.
+   */
+  #schedulesToWake({ metadata, spec, status }: EtcdCluster): string[] {
+    const usesHibernation = (spec.hibernation ?? status?.hibernation) !== undefined;
+    if (!usesHibernation && status?.transition?.phase !== "Growing") return [];
     const within = `${metadata.namespace}/`;
     return [...this.#clusters]
       .filter(([key, cluster]) => key.startsWith(within) && cluster === metadata.name)

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buildCronJob, buildImmediate } from "../../../src/operator/backup/objects/cron-job.ts";
+import { buildCronJob, buildExtraBackup } from "../../../src/operator/backup/objects/cron-job.ts";
 import { backupRecord } from "../../../src/operator/backup/plan/backup.ts";
 import { annotationRecord, recordText } from "../../../src/operator/record.ts";
 import {
@@ -93,7 +93,7 @@ test("a schedule takes its CronJob and its EtcdBackups back, and takes no immedi
   const original = records.schedule({ immediate: true });
   const schedule = copyOf(original);
   const cronJob = copyOf(buildCronJob(original, records.cluster(), "quoin:dev"));
-  const backup = copyOf(buildImmediate(original));
+  const backup = copyOf(buildExtraBackup(original, "nightly-immediate"));
   const first = planSchedule(records.observedSchedule({ schedule, cronJob, orphans: [backup] }));
   assert.deepEqual(first.step, { kind: "own", object: cronJob });
   assert.notEqual(first.status.conditions?.[0]?.reason, "NameConflict");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { buildCronJob, buildImmediate } from "../../../src/operator/backup/objects/cron-job.ts";
+import { buildCronJob, buildExtraBackup } from "../../../src/operator/backup/objects/cron-job.ts";
 import { buildDeleteJob, buildSaveJob } from "../../../src/operator/backup/objects/jobs.ts";
 import type { EtcdBackupScheduleSpec } from "../../../src/operator/types/index.ts";
 import { planBackup } from "../status/checked-plans.ts";
@@ -99,7 +99,7 @@ test("a schedule's keys and the cluster's ancestors reach its Jobs", () => {
   const restored = cluster({ ancestors: ["b", "a"] });
   for (const spec of [
     buildCronJob(encrypted, restored, "quoin:dev").spec?.jobTemplate.spec,
-    buildSaveJob(buildImmediate(encrypted), restored, "quoin:dev").spec,
+    buildSaveJob(buildExtraBackup(encrypted, "nightly-immediate"), restored, "quoin:dev").spec,
   ]) {
     const { containers = [], volumes = [] } = spec?.template.spec ?? {};
     const { args = [], env = [], volumeMounts = [] } = containers[0] ?? {};

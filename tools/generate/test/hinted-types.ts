@@ -161,6 +161,12 @@ export type EtcdBackup_status_conditions = NoMismatch<Mismatch<Condition<"backup
   readonly lastTransitionTime: string;
 }>>;
 
+/** EtcdBackupSchedule.status.extra.destination */
+export type EtcdBackupSchedule_status_extra_destination = NoMismatch<Mismatch<BackupDestination, string>>;
+
+/** EtcdBackupSchedule.status.extra.due.cause */
+export type EtcdBackupSchedule_status_extra_due_cause = NoMismatch<Mismatch<"Immediate" | "Restored" | "Moved" | "Woken", string>>;
+
 /** EtcdBackupSchedule.status.archive */
 export type EtcdBackupSchedule_status_archive = NoMismatch<Mismatch<ArchiveStatus, {
   readonly history?: string;

@@ -36,6 +36,7 @@ import {
   componentCopy,
   componentVerify,
   copyJobName,
+  isExtraBackup,
   verifyCronJobName,
 } from "./names.ts";
 
@@ -132,7 +133,12 @@ export function buildCopyJob(
     ...choiceArgs(schedule),
     `--lineage=${lineage}`,
     ...access.args,
-    ...retentionArgs(copy.retention, clusterPath(schedule), inUse),
+    // The user may repeat a restore from the second storage, so an extra backup displaces nothing.
+    ...retentionArgs(
+      isExtraBackup(newest) ? undefined : copy.retention,
+      clusterPath(schedule),
+      inUse,
+    ),
     ...lockArgs(copy.lock),
     ...(onlyEncrypted ? ["--only-encrypted"] : []),
   ];

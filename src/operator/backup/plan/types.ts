@@ -58,11 +58,11 @@ export interface StatusPlan<Status> {
   readonly requeueMs?: number;
 }
 
-/** What spec.reverify, spec.copy or spec.continuous adds to a schedule's plan. */
+/** What spec.reverify, spec.copy, spec.continuous or an extra backup adds to a schedule's plan. */
 export interface PartPlan {
   readonly status: Pick<
     EtcdBackupScheduleStatus,
-    "reverify" | "suspectBackups" | "copy" | "archive"
+    "reverify" | "suspectBackups" | "copy" | "archive" | "extra"
   >;
   readonly condition?: Condition<"schedule">;
   /** The message of condition Archiving as a value, because BackupReady adds to it. */

@@ -3,7 +3,13 @@
  * Terms: src/operator/DESIGN.md#terms
  */
 import { withLines } from "../conditions/message.ts";
-import type { PastRestore, PhaseTime, RestorePhase, Transition } from "../generated/status.ts";
+import type {
+  EtcdClusterStatus,
+  PastRestore,
+  PhaseTime,
+  RestorePhase,
+  Transition,
+} from "../generated/status.ts";
 
 const finalPhases: readonly RestorePhase[] = ["Completed", "Failed", "Rejected"];
 
@@ -18,6 +24,22 @@ export function enterPhase(
 ): PhaseTime[] {
   const ended = phases.map((it) => (it.completionTime ? it : { ...it, completionTime: now }));
   return [...ended, { phase, startTime: now, ...(isFinal(phase) ? { completionTime: now } : {}) }];
+}
+
+/**
+ * An EtcdUser that cannot be applied reports that itself, and holds a restore up only this long.
+ */
+const usersMsMax = 30_000;
+
+/**
+ * Restored data has the users and passwords of its time, until the controller in auth/ has set the
+ * present ones.
+ */
+export function areUsersPending(status: EtcdClusterStatus | undefined, nowMs: number): boolean {
+  const { auth, transition } = status ?? {};
+  if (transition?.kind !== "Restore" || transition.phase !== "Growing") return false;
+  const isApplied = !auth?.enabled || auth.appliedToken === transition.token;
+  return !isApplied && nowMs - Date.parse(transition.phases.at(-1)?.startTime ?? "") < usersMsMax;
 }
 
 /** How many past restores are remembered. Users start each one, so there are few. */

@@ -251,7 +251,10 @@ export interface EtcdBackupScheduleSpec {
   readonly timeZone?: string;
   /** While true, no new backup and no new check of reverify starts. A running Job continues. */
   readonly suspend?: boolean;
-  /** Takes one backup as soon as the schedule is created, unless it is created suspended. */
+  /**
+   * Takes one backup as soon as the schedule is created, unless it is created suspended. A restored
+   * cluster and a new destination are backed up at once without it.
+   */
   readonly immediate?: boolean;
   /**
    * How late a backup may start after its scheduled time. A later one is skipped. The default is

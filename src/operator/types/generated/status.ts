@@ -3,6 +3,7 @@
 
 import type {
   ArchivePoint,
+  BackupDestination,
   BackupSizes,
   Lock,
   PassedVerification,
@@ -154,6 +155,31 @@ export interface CopyStatus {
   readonly lastSuccessfulTime?: string;
 }
 
+/** The backup that the schedule owes. Absent once it or a later one has succeeded. */
+export interface DueBackup {
+  /** Immediate, Restored, Moved or Woken. */
+  readonly cause: "Immediate" | "Restored" | "Moved" | "Woken";
+  readonly since: string;
+  /** The EtcdBackup of the present or next try. */
+  readonly backup: string;
+  /** The tries end after 30 failures. */
+  readonly failures: number;
+  readonly retryTime?: string;
+}
+
+/**
+ * The cluster and the destination as they were last seen. A change can make the schedule take a
+ * backup out of turn.
+ */
+export interface ExtraStatus {
+  readonly clusterID: string;
+  /** A digest of the storage's address. */
+  readonly destination: BackupDestination;
+  readonly hibernated?: boolean;
+  /** The backup that the schedule owes. Absent once it or a later one has succeeded. */
+  readonly due?: DueBackup;
+}
+
 export interface EtcdBackupScheduleStatus {
   readonly observedGeneration?: number;
   readonly cronJob?: string;
@@ -182,6 +208,11 @@ export interface EtcdBackupScheduleStatus {
   readonly suspectBackups?: readonly string[];
   /** The last Job of spec.copy that has ended. */
   readonly copy?: CopyStatus;
+  /**
+   * The cluster and the destination as they were last seen. A change can make the schedule take a
+   * backup out of turn.
+   */
+  readonly extra?: ExtraStatus;
   /**
    * The last report of the archiver of spec.continuous. It stays when the archiver or the cluster
    * is gone.

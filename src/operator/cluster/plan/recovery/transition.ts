@@ -7,6 +7,7 @@
  */
 
 import {
+  areUsersPending,
   cancelledMessage,
   explain,
   explainStop,
@@ -313,21 +314,6 @@ const isLeaving = (member: ObservedMember): boolean =>
 /** If the members still fail to give their hashes after this time, the comparison is skipped. */
 const compareMsMax = 30 * 60_000;
 
-/**
- * An EtcdUser that cannot be applied reports that itself, and holds a restore up only this long.
- */
-const usersMsMax = 30_000;
-
-/**
- * Restored data has the passwords of its time, until the controller in auth/ has set the present
- * ones.
- */
-function areUsersPending(facts: Facts, transition: Transition): boolean {
-  const { enabled, appliedToken } = facts.status.auth ?? {};
-  const isApplied = !enabled || appliedToken === transition.token;
-  return transition.kind === "Restore" && !isApplied && msInPhase(facts, transition) < usersMsMax;
-}
-
 /** Completes the transition once all members are healthy and have the same HashKV. */
 export function finishTransition(facts: Facts): Plan | undefined {
   const transition = facts.status.transition;
@@ -339,7 +325,7 @@ export function finishTransition(facts: Facts): Plan | undefined {
     return undefined;
   if (facts.healthyVoters < facts.cluster.spec.replicas || facts.learners.length > 0)
     return undefined;
-  if (areUsersPending(facts, transition))
+  if (areUsersPending(facts.status, Date.parse(facts.context.now)))
     return waitPlan(reasonOf(transition), "applying the users and roles", 500);
   const { hashes, hashFailure } = facts.observed;
   if (hashes === undefined) {
