@@ -145,6 +145,14 @@ const cases: Record<string, readonly [Case, string]> = {
     { spec: from({ location: bucket("p") }), schedules: [moved] },
     "Newest problem",
   ],
+  "an older key in a former destination": [
+    { spec: from({ location: { ...bucket("p"), key: "shop/demo/older" } }), schedules: [moved] },
+    "Older LeftoverSource problem",
+  ],
+  "one state, once with a key and once without": [
+    { schedules: [nightly({ encryption: { recipients: ["age1old"] } }, sealed), second(5)] },
+    "Newest",
+  ],
   "only public keys": [
     { schedules: [nightly({ encryption: { recipients: ["age1old"] } }, sealed)] },
     "Waits PublicKeysOnly",
@@ -205,7 +213,7 @@ const cases: Record<string, readonly [Case, string]> = {
   ],
   "a rotated CA": [{ status: { site: "rotated" } }, "Waits DataOfOtherSite problem"],
   "a side of a pair": [{ spec: { pair }, schedules: [archiving()] }, "Newest"],
-  "a standby": [{ spec: { bootstrap: { restore: { source: { location: bucket("q") }, standby: {} } } } }, "Waits Standby"],
+  "a promoted standby": [{ spec: { bootstrap: { restore: { source: { location: bucket("q") }, standby: {} } } } }, "Waits Standby problem"],
 };
 
 for (const [name, [given, expected]] of Object.entries(cases))
@@ -241,6 +249,7 @@ test("each advised edit ends its problem", () => {
     [
       ["a migration's key before the first backup", "Waits NothingStored"],
       ["a new destination, and the old location", "Waits NewDestination"],
+      ["an older key in a former destination", "Waits NewDestination"],
     ],
   );
 });

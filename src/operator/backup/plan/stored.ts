@@ -27,8 +27,11 @@ export function storedStatus(
   if (archive !== undefined && !isOfOldFolder) return archive;
   const before = old.stored && { time: old.archive?.completeTime ?? "", ...old.stored };
   if (backup === undefined || before === undefined) return backup ?? (before?.time ? before : old.stored);
-  const hasMoved = backup.folder === folder && before.folder !== folder;
-  return !hasMoved && Date.parse(before.time) > Date.parse(backup.time ?? "") ? before : backup;
+  // The old destination's archive may end a moment after the new one's first backup has begun.
+  if (before.folder !== backup.folder && before.history !== undefined) return backup;
+  // A time from a clock that ran ahead must not hide the later backups.
+  const beforeMs = Date.parse(before.time);
+  return beforeMs > Date.parse(backup.time ?? "") && beforeMs <= observed.nowMs ? before : backup;
 }
 
 function ofBackup(observed: ObservedSchedule, backup: EtcdBackup): StoredStatus | undefined {

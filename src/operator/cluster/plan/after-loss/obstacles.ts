@@ -3,7 +3,6 @@ import { isTooOld } from "../../../../lib/version.ts";
 import {
   type Advice,
   advise,
-  explain,
   isListed,
   listingAdvice,
   manualRemedy,
@@ -11,17 +10,8 @@ import {
 } from "../../../types/index.ts";
 import { imageVersion, neededSecrets, serverImage } from "../../objects/index.ts";
 import { grantsInSpec } from "../grants.ts";
+import { lossProblem, waits } from "./outcomes.ts";
 import type { LossFacts, Prediction } from "./types.ts";
-
-export const afterLossText = (message: string): string =>
-  `after a loss of the namespace, ${message}`;
-
-/** `why` completes "the cluster would wait, because". */
-export function waits(reason: Prediction["reason"] & string, why: string, ...lines: (string | Advice | false)[]): Prediction {
-  const message = `the cluster would wait, because ${why}`;
-  const problem = lines.length > 0 ? explain(afterLossText(message), ...lines) : undefined;
-  return { outcome: "Waits", reason, message, problem };
-}
 
 export const obstacleOf = (facts: LossFacts): Prediction | undefined =>
   oldImage(facts) ?? refusedIssuer(facts) ?? lackingSecret(facts);
@@ -55,7 +45,7 @@ function refusedIssuer(facts: LossFacts): Prediction | undefined {
 /** The data would come back, but clients outside Kubernetes could not reach it. */
 export function refusedServiceType(facts: LossFacts): Prediction["problem"] {
   const lines = refusedGrant(facts, "type");
-  return lines.length === 0 ? undefined : explain(afterLossText("the cluster's Services would not get their type"), ...lines);
+  return lines.length === 0 ? undefined : lossProblem("the cluster's Services would not get their type", ...lines);
 }
 
 function lackingSecret({ cluster, schedules, secrets }: LossFacts): Prediction | undefined {

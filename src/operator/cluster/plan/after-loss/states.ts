@@ -9,7 +9,10 @@ export interface KnownState extends StoredStatus {
 }
 
 /** A volume is deleted with its namespace. */
-export const isBucket = (folder: string): boolean => !folder.startsWith("pvc:");
+const isBucket = (folder: string): boolean => !folder.startsWith("pvc:");
+
+export const hasBucket = ({ schedules }: LossFacts): boolean =>
+  schedules.some(({ spec }) => spec.destination.pvc === undefined);
 
 export const folderOf = ({ cluster }: LossFacts, { spec }: EtcdBackupSchedule): string =>
   folderName(spec.destination, sideOf(cluster));
@@ -41,7 +44,7 @@ function restoredState({ cluster }: LossFacts): KnownState | undefined {
 
 /** Whether a cluster that starts with `start` gives up nothing of `newest`. */
 export const hasAllOf = (start: KnownState, newest: KnownState): boolean =>
-  start === newest ||
+  (start.folder === newest.folder && start.history === newest.history && start.key === newest.key) ||
   (start.revision !== undefined &&
     start.revision === newest.revision &&
     start.lineage === newest.lineage);

@@ -8,7 +8,7 @@ import {
   manualRemedy,
   type Remedy,
 } from "../../../types/index.ts";
-import { waits } from "./obstacles.ts";
+import { waits } from "./outcomes.ts";
 import type { KnownState } from "./states.ts";
 import type { LossFacts, Prediction } from "./types.ts";
 
