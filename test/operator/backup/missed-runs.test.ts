@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildCronJob } from "../../../src/operator/backup/objects/cron-job.ts";
 import type { ObservedSchedule } from "../../../src/operator/backup/observe/observe.ts";
-import { secondRunMs } from "../../../src/operator/backup/plan/cron.ts";
+import { areTwoRunsDue } from "../../../src/operator/backup/plan/cron.ts";
 import { conditionOf, type EtcdBackupScheduleSpec } from "../../../src/operator/types/index.ts";
 import { planSchedule } from "../status/checked-plans.ts";
 import { ago, backup, cluster, done, nowMs, observedSchedule, schedule } from "./records.ts";
 
 const hourMs = 3_600_000;
 
-test("secondRunMs() reads a schedule as Kubernetes does", () => {
+test("areTwoRunsDue() reads a schedule as Kubernetes does", () => {
   // This is a Friday.
   const afterMs = Date.parse("2026-01-02T03:10:00Z");
   for (const [times, timeZone, expected] of [
@@ -31,17 +31,21 @@ test("secondRunMs() reads a schedule as Kubernetes does", () => {
     ["0 0 3 * 1", "Etc/UTC", "2026-01-05T00:00"],
     ["0 0 */1 * 1", "Etc/UTC", "2026-01-12T00:00"],
     ["0 0 */10 * 1", "Etc/UTC", "2026-01-11T00:00"],
-  ] as const)
-    assert.equal(secondRunMs(times, timeZone, afterMs), Date.parse(`${expected}Z`), times);
+  ] as const) {
+    const dueAt = (ms: number) => areTwoRunsDue({ schedule: times, timeZone }, afterMs, ms);
+    const secondMs = Date.parse(`${expected}Z`);
+    assert.deepEqual([dueAt(secondMs - 1), dueAt(secondMs)], [false, true], times);
+  }
   for (const never of ["0 0 30 2 *", "nonsense", "@every day"])
-    assert.equal(secondRunMs(never, undefined, afterMs), Number.POSITIVE_INFINITY);
+    assert.equal(areTwoRunsDue({ schedule: never }, afterMs, afterMs + 99_999 * hourMs), false);
 });
 
 test("without timeZone, a run is due only once it is due in every zone", () => {
-  for (const times of ["0 3,4 * * *", "0 9-17 * * 1-5", "0 3 * * *"])
-    for (const zone of ["Asia/Tokyo", "America/Los_Angeles", "Etc/UTC"])
-      assert.ok(secondRunMs(times, undefined, nowMs) >= secondRunMs(times, zone, nowMs));
-  assert.ok(secondRunMs("0 3 * * *", undefined, nowMs) <= nowMs + 48 * hourMs);
+  const times = "0 3,4 * * *";
+  const untilMs = nowMs + 5 * hourMs;
+  assert.equal(areTwoRunsDue({ schedule: times, timeZone: "Etc/UTC" }, nowMs, untilMs), true);
+  assert.equal(areTwoRunsDue({ schedule: times }, nowMs, untilMs), false);
+  assert.equal(areTwoRunsDue({ schedule: times }, nowMs, nowMs + 24 * hourMs), true);
 });
 
 /** A schedule whose last backup began so many hours ago. */

@@ -10,23 +10,29 @@ const offsetsMs = Array.from({ length: 27 }, (_, at) => (at - 12) * hourMs);
 const fieldMaxima = [59, 23, 31, 12, 6];
 
 /**
- * The time of the second run after `afterMs`. Infinite if there is none, or if the schedule cannot
- * be read. Without `timeZone`, the kube-controller-manager uses its own zone, which the operator
- * cannot know. The result is then the latest for any zone.
+ * Whether two runs lie after `afterMs` and not after `untilMs`. False if the schedule cannot be
+ * read. Without `timeZone`, the kube-controller-manager uses its own zone, which the operator cannot
+ * know. The runs must then be due in every zone.
  */
-export function secondRunMs(schedule: string, timeZone: string | undefined, afterMs: number): number {
-  if (schedule.startsWith(every))
-    return afterMs + 2 * (parseDuration(schedule.slice(every.length)) ?? Number.POSITIVE_INFINITY);
+export function areTwoRunsDue(
+  { schedule, timeZone }: { readonly schedule: string; readonly timeZone?: string | undefined },
+  afterMs: number,
+  untilMs: number,
+): boolean {
+  if (schedule.startsWith(every)) {
+    const periodMs = parseDuration(schedule.slice(every.length));
+    return periodMs !== undefined && afterMs + 2 * periodMs <= untilMs;
+  }
   const pattern = schedule.startsWith("@")
     ? schedule
     : schedule.trim().split(/\s+/).map(plainField).join(" ");
   const options = timeZone === undefined ? { utcOffset: 0 } : { timezone: timeZone };
-  if (!Cron.validate(pattern, options).valid) return Number.POSITIVE_INFINITY;
+  if (!Cron.validate(pattern, options).valid) return false;
   const cron = new Cron(pattern, options);
-  const after = (ms: number): number =>
-    cron.nextRuns(2, new Date(ms))[1]?.getTime() ?? Number.POSITIVE_INFINITY;
-  if (timeZone !== undefined) return after(afterMs);
-  return Math.max(...offsetsMs.map((offsetMs) => after(afterMs + offsetMs) - offsetMs));
+  return (timeZone === undefined ? offsetsMs : [0]).every((offsetMs) => {
+    const [, second] = cron.nextRuns(2, new Date(afterMs + offsetMs));
+    return second !== undefined && second.getTime() <= untilMs + offsetMs;
+  });
 }
 
 /**

@@ -3,7 +3,7 @@ import { conditionOf } from "../../types/index.ts";
 import { isSuspended } from "../objects/cron-job.ts";
 import type { ObservedSchedule } from "../observe/observe.ts";
 import { isEnded } from "./backup.ts";
-import { secondRunMs } from "./cron.ts";
+import { areTwoRunsDue } from "./cron.ts";
 
 /** Time for the CronJob controller to start a Job, and for clocks that differ. */
 const graceMs = 5 * 60_000;
@@ -46,5 +46,6 @@ export function hasMissedRuns(observed: ObservedSchedule): boolean {
     ready?.lastTransitionTime,
     cluster && conditionOf(cluster, "Available")?.lastTransitionTime,
   );
-  return secondRunMs(times, timeZone, Math.max(lastRunMs, countedFromMs)) + graceMs < nowMs;
+  const afterMs = Math.max(lastRunMs, countedFromMs);
+  return afterMs > 0 && areTwoRunsDue(schedule.spec, afterMs, nowMs - graceMs);
 }
