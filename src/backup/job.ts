@@ -17,6 +17,8 @@ export interface Job {
   readonly nowMs: () => number;
   /** Quoin's version, for manifests. */
   readonly version: string;
+  /** The Kubernetes that the Job runs in. Undefined on the command line. */
+  readonly site?: string | undefined;
   /** The backup that save has stored. It is reported even if a later step fails. */
   stored?: Pick<JobReport, "manifest" | "uri">;
   /** What retention has done so far. It is reported even if the Job fails. */

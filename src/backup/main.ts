@@ -17,6 +17,7 @@ import { Keyring } from "./encryption/keyring.ts";
 import { BackupError, type BackupErrorCode, isOf } from "./errors.ts";
 import { type BackupCommandName, backupCommands } from "./flags/commands.ts";
 import { optionsOf } from "./flags/parse.ts";
+import { siteOf } from "./flags/recurring.ts";
 import { invalid, refusePrivateKeys } from "./flags/values.ts";
 import { interruption } from "./interruption.ts";
 import { type Job, Steps } from "./job.ts";
@@ -187,7 +188,8 @@ async function runCommand(name: BackupCommandName, invocation: Invocation): Prom
     // The archiver stores its last segment after the signal.
     const until = options.kind === "archive" ? undefined : signal;
     const destination = await openDestination(options.destination, until, from, logger);
-    job = { destination, keys, logger, signal, steps, nowMs: Date.now, version: quoinVersion };
+    const facts = { nowMs: Date.now, version: quoinVersion, site: siteOf(env) };
+    job = { destination, keys, logger, signal, steps, ...facts };
     if (options.kind !== "list") return session.finish(await runJob(options, job, to));
     const { listStorage } = await import("./look-up/list.ts");
     const { backups, archives } = await listStorage(options, job);

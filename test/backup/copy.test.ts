@@ -295,7 +295,7 @@ for (const stem of ["shop/", "shop/archive-"]) {
       [true, true, false, true],
     );
     assert.deepEqual([warning, outlook], [undefined, "Newest"]);
-    assert(message.includes(`quoin backup delete ${to.uri} --key=${second} `), message);
+    assert.match(message, new RegExp(`until you delete them: --key=${second} `));
     // A member that was left behind without a quorum is no sign of life.
     save("a", { possiblyStale: true });
     const later = save("c", { ancestors: [labelsOf("b").lineage, labelsOf("a").lineage] });
@@ -322,9 +322,8 @@ for (const stem of ["shop/", "shop/archive-"]) {
     const { outcome, warning, outlook } = await run();
     assert.deepEqual([outcome, outlook, to.objects.has(emptied)], ["Succeeded", "Other", true]);
     assert.match(warning ?? "", /second storage\. A restore would now refuse to choose/);
-    const [, key = "", lineage = ""] =
-      /delete \S+ --key=(\S+) --lineage=(\w+)/.exec(warning ?? "") ?? [];
-    await deleteArtifact(to, key, lineage, to.nowMs);
+    assert.match(warning ?? "", /That cluster's backups have the ID a\./);
+    await deleteArtifact(to, first, labelsOf("a").lineage, to.nowMs);
     assert.equal((await run()).warning, undefined);
   });
 

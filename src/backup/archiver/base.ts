@@ -9,7 +9,7 @@ import type { ArchivedHistory } from "../archive/index.ts";
 import { BackupError } from "../errors.ts";
 import type { ArchiveOptions } from "../options.ts";
 import { parseJobReport, reportBytesMax } from "../report.ts";
-import { isOwnedBy } from "../retention/own.ts";
+import { isOwnedBy } from "../retention/age.ts";
 import type { Manifest } from "../types.ts";
 
 /** What a restore of the newest state would have to do. */

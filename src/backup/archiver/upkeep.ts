@@ -23,7 +23,9 @@ import {
   writeSealed,
 } from "../archive/index.ts";
 import type { Gap } from "../archive-types.ts";
+import type { StorageAfterWrite } from "../choice/advice.ts";
 import { outlookOf } from "../choice/outlook.ts";
+import { whereIs } from "../choice/sentences.ts";
 import { completeMsOf, type TimeLine, timeLineOf } from "../choice/time-line.ts";
 import {
   areConcurrent,
@@ -31,6 +33,7 @@ import {
   graphOf,
   historiesOfFamily,
   isSameLog,
+  lineOf,
 } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import { archivePrefix } from "../object-keys.ts";
@@ -215,9 +218,10 @@ export class Upkeep implements UpkeepRequests {
     const isRestorable = await this.#updateStatus(family, writer, members.clocks);
     // A cluster whose log grows has not been succeeded by one with another name, so no other name
     // is read here.
-    const written = { graph, uri: this.#store.destination.uri, nowMs: Date.now() };
+    const { site } = this.#job;
+    const written = { graph, uri: this.#store.destination.uri, nowMs: Date.now(), site };
     this.restoreWarning =
-      splitBrainProblem(history, archiveContents, options.windowMs) ??
+      splitBrainProblem(history, written, options.windowMs) ??
       outlookOf(written, isRestorable ? history : undefined).warning;
     this.coldWarning = aboutColdRecord(family, this.#store.prefix);
     const bases = this.#basesForAll(history, writer);
@@ -426,9 +430,10 @@ function aboutColdRecord(
 
 function splitBrainProblem(
   history: ArchivedHistory,
-  { histories }: ArchiveContents,
+  { graph, site }: StorageAfterWrite,
   windowMs: number,
 ): string | undefined {
+  const { histories } = graph.own.contents;
   // Report only log within the window. A diverged history of another lineage or schedule may never
   // be expired.
   const sinceMs = endOf(history).endMs - windowMs;
@@ -437,7 +442,7 @@ function splitBrainProblem(
   );
   if (other === undefined) return undefined;
   return (
-    `Another cluster (${other.clusterID}) has archived under this name at the same time, in history ${other.id}. ` +
+    `Another cluster (${other.clusterID}) has archived under this name at the same time, in history ${other.id}${whereIs(lineOf(graph, other), site)}. ` +
     `A restore must name its history while the storage has both. This cluster's is ${history.id}. ` +
     "Give each cluster a name or a prefix of its own."
   );

@@ -77,6 +77,8 @@ export const originShape: Check = absentOr(
     ),
     places: absentOr(listOf(text)),
     site: absentOr(text),
+    address: absentOr(text),
+    pausesHours: absentOr(listOf(count)),
     entry: absentOr(
       objectOf({
         index: count,

@@ -1,9 +1,8 @@
 /**
- * The commands that a writer's warning offers. Does no I/O.
+ * The advice of a writer's warning. Does no I/O.
  * Terms: src/backup/graph/DESIGN.md#terms
  */
 
-import { shellWord } from "../../lib/text/printable.ts";
 import type { Graph, Line } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 
@@ -13,34 +12,26 @@ export interface StorageAfterWrite {
   /** For the commands in the advice. */
   readonly uri: string;
   readonly nowMs: number;
-  /** Set by `copy`: the first storage, and the backups that it may copy from there, oldest first. */
-  readonly source?: { readonly uri: string; readonly backups: readonly Manifest[] };
+  /** The Kubernetes that the writer runs in. */
+  readonly site?: string | undefined;
+  /** Set by `copy`: the backups that it may copy from the first storage. */
+  readonly originals?: readonly Manifest[];
 }
 
 /**
- * Advice on deleting these backups. The command names only the oldest, so that running it by
- * mistake loses least.
+ * Says which backups belong to the line, and where the manual explains their deletion. It gives no
+ * command. The writer itself may be the drill or the emptied cluster, and its user would then paste a
+ * command that deletes production's backups.
  */
-export function howToDelete(
-  { uri, source }: StorageAfterWrite,
+export function aboutDeleting(
+  { originals = [] }: StorageAfterWrite,
   line: Line,
-  backups: readonly Manifest[],
+  [oldest]: readonly Manifest[],
 ): string {
-  const oldest = backups[0] as Manifest;
-  const label = oldest.origin?.line ? `the ID ${line.id}` : `the lineage ${oldest.lineage}`;
-  const which = backups.length === 1 ? "the only one" : `the oldest of ${backups.length}`;
-  // The writer itself may be the drill or the emptied cluster, so only the user knows whose backups
-  // are expendable.
-  const advice = `Only if you no longer need the backups with ${label}: ${deleteCommand(uri, oldest)} deletes ${which} for good.${aboutFlags(uri)}`;
-  const original = source?.backups.find((it) => labelOf(it) === labelOf(oldest));
-  if (source === undefined || original === undefined) return advice;
-  return `${advice} They are copied again unless you also delete them in the first storage: ${deleteCommand(source.uri, original)}.${aboutFlags(source.uri)}`;
+  const label = oldest?.origin?.line ? `the ID ${line.id}` : `the lineage ${oldest?.lineage}`;
+  const isCopiedAgain = originals.some((it) => oldest && labelOf(it) === labelOf(oldest));
+  const where = isCopiedAgain ? " in both storages" : "";
+  return `That cluster's backups have ${label}${where}. Only if it is gone for good, see docs/quoin-backup.md#delete-another-clusters-backups.`;
 }
 
 const labelOf = ({ origin, lineage }: Manifest): string => origin?.line?.id ?? lineage;
-
-const deleteCommand = (uri: string, { key, lineage }: Manifest): string =>
-  `\`quoin backup delete ${shellWord(uri)} --key=${key} --lineage=${shellWord(lineage)}\``;
-
-const aboutFlags = (uri: string): string =>
-  uri.startsWith("file:") ? "" : " Add the flags of that storage.";

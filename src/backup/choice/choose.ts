@@ -19,6 +19,7 @@ import {
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import type { JobText } from "../wording.ts";
+import { assertNoCopy, type Reader } from "./copies.ts";
 import { endOfLog, unreachedLogs } from "./log-end.ts";
 import type { ArchivedState } from "./resolved.ts";
 import { aboutRivals, assertAloneAt } from "./rivals.ts";
@@ -48,11 +49,13 @@ export const stateOf = ({ resolved, backup }: ChosenState): StoredState | undefi
 export function choose(
   graph: Graph,
   target: ArchiveTarget = {},
-  narrowing: Narrowing = {},
+  narrowing: Narrowing & Reader = {},
 ): ChosenState {
   if (target.history === undefined) {
     const selection = select(graph, narrowing);
-    return isPoint(target) ? stateAt(graph, selection, target) : newestState(graph, selection);
+    return isPoint(target)
+      ? stateAt(graph, selection, target)
+      : newestState(graph, selection, narrowing);
   }
   if (!isPoint(target)) return endOfHistory(graph, target.history);
   const resolved = resolvePoint(graph.own.contents, target);
@@ -86,9 +89,9 @@ function endOfHistory({ own }: Graph, id: string): ChosenState {
   return { resolved, comparedHistories, warnings: notices.map(({ text }) => text), remarks: [] };
 }
 
-function newestState(graph: Graph, selection: SelectedStates): ChosenState {
+function newestState(graph: Graph, selection: SelectedStates, reader: Reader): ChosenState {
   const heads = headsOf(graph, selection);
-  if (heads.length > 1) throw severalHeads(graph, heads);
+  if (heads.length > 1) throw severalHeads(graph, heads, reader.site);
   assertKnownFormat(graph.own.contents);
   const [head] = heads;
   const comparedHistories =
@@ -100,6 +103,7 @@ function newestState(graph: Graph, selection: SelectedStates): ChosenState {
     return { resolved: undefined, comparedHistories, warnings, remarks: [] };
   }
   const { line, state } = head;
+  assertNoCopy(graph, selection, line, reader);
   const abandoned = abandonedBeside(graph, line).flatMap(({ histories }) => histories);
   const logs = comparedHistories.filter((it) => !abandoned.includes(it));
   const { resolved, notices } = isBackup(state)

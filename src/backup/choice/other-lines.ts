@@ -22,7 +22,7 @@ import {
 } from "../graph/index.ts";
 import type { Manifest } from "../types.ts";
 import { type JobText, joined, option, say } from "../wording.ts";
-import { howToDelete, type StorageAfterWrite } from "./advice.ts";
+import { aboutDeleting, type StorageAfterWrite } from "./advice.ts";
 import { choiceOf, choiceOfLine } from "./sentences.ts";
 
 export interface OtherLines {
@@ -66,12 +66,12 @@ function aboutUnpruned(written: StorageAfterWrite, backup: Manifest): OtherLines
       ? choiceOf(backups.at(-1) as Manifest)
       : choiceOfLine(graph, line);
   return {
-    remark: say`Retention leaves the other backups of this name until you delete them: ${newest ?? ""}. ${howToDelete(written, line, backups)}`,
+    remark: say`Retention leaves the other backups of this name until you delete them: ${newest ?? ""}. ${aboutDeleting(written, line, backups)}`,
   };
 }
 
 const besideParent =
-  "This cluster is a restored copy, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
+  "This cluster was restored from one that ran elsewhere, and a restore now takes its data. If its parent still serves, give the copy a name of its own, and delete its backups under this one.";
 const afterGuess =
   "This cluster was probably restored from the earlier one of this name, so a restore now takes its data. If the two are unrelated, give this one a name of its own, and delete its backups under this one.";
 

@@ -23,7 +23,7 @@ import {
 } from "../graph/index.ts";
 import type { JobReport, Manifest } from "../types.ts";
 import { type JobText, joined, option, say, spansOf, variant, Wording } from "../wording.ts";
-import { howToDelete, type StorageAfterWrite } from "./advice.ts";
+import { aboutDeleting, type StorageAfterWrite } from "./advice.ts";
 import { choose, stateOf } from "./choose.ts";
 import { aboutOtherLines, type OtherLines } from "./other-lines.ts";
 import { aboutOtherNames } from "./other-names.ts";
@@ -68,8 +68,8 @@ export function outlookOfBackup(written: StorageAfterWrite, backup: Manifest): O
 }
 
 /** What a restore with only the storage and the name takes. Throws its BackupError. */
-function plainRestore({ graph, nowMs }: StorageAfterWrite): StoredState | undefined {
-  const chosen = choose(graph);
+function plainRestore({ graph, nowMs, site }: StorageAfterWrite): StoredState | undefined {
+  const chosen = choose(graph, {}, { site });
   const state = stateOf(chosen);
   // While the log still grows, other names are skipped. A restore would wait for the next segment,
   // and that would show that the cluster has no successor.
@@ -100,15 +100,16 @@ const isBaseOf = ({ stretches }: ArchivedHistory, { key }: Manifest): boolean =>
 
 function aboutRefusal(
   written: StorageAfterWrite,
-  { candidates, lines }: SeveralClusters,
+  { candidates, lines, end }: SeveralClusters,
   newest: StoredState | undefined,
 ): JobText {
   const own = newest && lineOf(written.graph, newest);
   const other = lines.findLast((it) => own !== undefined && it !== own && it.backups.length > 0);
   return joined([
     say`A restore would now refuse to choose. ${candidates}`,
-    "If this cluster started empty by mistake, restore the earlier data. Otherwise give each cluster a name or a prefix of its own.",
-    other && howToDelete(written, other, other.backups),
+    end ?? "If this cluster started empty by mistake, restore the earlier data.",
+    "Otherwise give each cluster a name or a prefix of its own.",
+    other && aboutDeleting(written, other, other.backups),
   ]);
 }
 
@@ -131,9 +132,7 @@ function aboutOlder(
   const isOwnOrDescendant = other === own || restoresOf(graph, own).some((it) => it === other);
   if (other === undefined || isOwnOrDescendant || other.backups.length === 0)
     return problem(result);
-  return problem(
-    say`${result} If that cluster is gone, delete its backups. ${howToDelete(written, other, other.backups)}`,
-  );
+  return problem(say`${result} ${aboutDeleting(written, other, other.backups)}`);
 }
 
 /**

@@ -100,11 +100,19 @@ export class SeveralClusters extends BackupError {
   readonly candidates: JobText;
   /** The candidates' lines, if the newest state was asked for. */
   readonly lines: readonly Line[];
+  /** A sentence on how the refusal ends by itself, if it does. */
+  readonly end: string | undefined;
 
-  constructor(what: string, choices: readonly JobText[], lines: readonly Line[] = []) {
+  constructor(
+    what: string,
+    choices: readonly JobText[],
+    lines: readonly Line[] = [],
+    end?: string,
+  ) {
     const named = choices.slice(-namedMax);
-    super("AmbiguousSource", refusalToChoose(`${what}.`, named));
+    super("AmbiguousSource", refusalToChoose(joined([`${what}.`, end]), named));
     this.candidates = say`${what}: ${joined(named, "; ")}.`;
     this.lines = lines;
+    this.end = end;
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { utcText } from "../../lib/text/moment.ts";
+import { printable } from "../../lib/text/printable.ts";
 import { type ArchivedHistory, endOf } from "../archive/index.ts";
 import { hasManifest, type StoredBackup } from "../catalog/catalog.ts";
 import { newestFirst } from "../catalog/manifests.ts";
@@ -16,6 +17,7 @@ import {
   flawOf,
   type Graph,
   isBackup,
+  isElsewhere,
   type Line,
   lineOf,
   orderAgainstLog,
@@ -58,7 +60,25 @@ export function choiceOfLine({ verified }: Graph, line: Line): JobText | undefin
   return state && choiceOf(state);
 }
 
-export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
+/** Where the line has stored from last, for a reader in `site`. Empty if nothing is recorded. */
+export function whereIs(line: Line, site: string | undefined): string {
+  const address = line.states.findLast(({ origin }) => origin?.address)?.origin?.address;
+  const at = address === undefined ? "" : `, at ${printable(address)}`;
+  if (line.site === undefined) return at;
+  if (line.site === site) return `${at} in this Kubernetes`;
+  const which = site === undefined ? "a" : "another";
+  return `${at} in ${which} Kubernetes (site ${printable(line.site)})`;
+}
+
+/** A candidate of a refusal. The line must have something to restore. */
+export const describeLine = (graph: Graph, line: Line, site: string | undefined): JobText =>
+  say`${choiceOfLine(graph, line) ?? ""}${whereIs(line, site)}`;
+
+export function severalHeads(
+  graph: Graph,
+  heads: readonly Tip[],
+  site: string | undefined,
+): BackupError {
   const isApart = (head: Tip): boolean =>
     !heads.some((it) => it !== head && areContinuous(it.line, head.line));
   const hasOwnLineage = (head: Tip): boolean =>
@@ -71,7 +91,7 @@ export function severalHeads(graph: Graph, heads: readonly Tip[]): BackupError {
     // A line with one head is offered by its log, if that has all of its last backup. A log may
     // still grow.
     const ofLine = isAlone ? choiceOfLine(graph, head.line) : undefined;
-    return say`${byLineage}${ofLine ?? choiceOf(head.state)}`;
+    return say`${byLineage}${ofLine ?? choiceOf(head.state)}${whereIs(head.line, site)}`;
   });
   const what = heads.every(isApart)
     ? "Backups of unrelated clusters have this name, as after an emptied disk or beside a running copy"
@@ -110,9 +130,11 @@ export function aboutEarlier(
       );
     } else if (replaced.includes(parent)) {
       remarks.push(say`This cluster has replaced its parent: ${choice}.`);
+    } else if (isElsewhere(own, parent)) {
+      remarks.push(say`This cluster was restored from one that ran elsewhere: ${choice}.`);
     } else {
       warnings.push(
-        say`This is the data of a restored copy. If your clients used its parent, choose that: ${choice}.`,
+        say`This cluster has probably replaced an earlier one. If your clients used that one, choose it: ${choice}.`,
       );
     }
   }

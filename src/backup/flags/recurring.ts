@@ -80,6 +80,8 @@ export function intervalOf(flags: FlagValues): number {
   throw invalid(`set --interval to a duration from 1s to 1h; it is ${flags.get("interval")}`);
 }
 
+export const siteOf = (env: Variables): string | undefined => env["BACKUP_SITE"] || undefined;
+
 export const scratchDirOf = (flags: FlagValues, env: Variables): string =>
   flags.get("scratch-dir") ?? (env["TMPDIR"] || "/tmp");
 

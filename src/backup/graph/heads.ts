@@ -7,10 +7,10 @@ import { type ArchivedHistory, stretchesOf } from "../archive/index.ts";
 import { isSafetyBackup, newestFirst, sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
 import { continuesInPlaceOf, forksOf } from "./graph.ts";
-import { areContinuous, hasLog, hasSavedSince, hasStoredSince } from "./lines.ts";
+import { areContinuous, hasLog, hasStoredSince } from "./lines.ts";
 import { type BackupOrder, followsById, liveLogs, orderAgainstLog } from "./logs.ts";
 import type { SelectedStates } from "./selection.ts";
-import { isBackup, isHistory, overlap } from "./states.ts";
+import { areAtOnePlace, isBackup, isHistory, overlap, placeOf } from "./states.ts";
 import type { Graph, Line, StoredState } from "./types.ts";
 
 /** A candidate for the head: the end of a log, or a backup that no log has superseded. */
@@ -143,16 +143,15 @@ const wasChosenOver = (graph: Graph, later: Line, earlier: Line): boolean =>
   (isUsersChoice(later) || continuesInPlaceOf(graph, later, earlier)) &&
   !hasStoredSince(earlier, later);
 
-/** Whether clients may have used either line, as far as their backups show. */
+/** Whether clients may have used either line, as far as the storage shows. */
 function mayBothBeInUse(graph: Graph, a: Line, b: Line): boolean {
   if (a === b) return false;
   if (!areContinuous(a, b)) return true;
   const [earlier, later] = graph.lines.indexOf(a) < graph.lines.indexOf(b) ? [a, b] : [b, a];
   // If one disk runs on two machines, either of them may be the one that the clients no longer use.
   const isCopiedDisk =
-    forksOf(graph, later).includes(earlier) &&
-    !overlap(later.states[0].origin?.places ?? [], earlier.addressHashes);
-  return isCopiedDisk || hasSavedSince(earlier, later);
+    forksOf(graph, later).includes(earlier) && !areAtOnePlace(placeOf(later.states[0]), earlier);
+  return isCopiedDisk || hasStoredSince(earlier, later);
 }
 
 /**

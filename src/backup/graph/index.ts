@@ -8,7 +8,18 @@ export { onlyLookAlike } from "./inferred/edges.ts";
 export { lineOfLineage } from "./inferred/lines.ts";
 export * from "./invariants.ts";
 export * from "./kinship.ts";
-export { areContinuous, areOneFamily, hasStoredSince, lastMsOf } from "./lines.ts";
+export {
+  areContinuous,
+  areOneFamily,
+  hasSavedSince,
+  hasStoredSince,
+  isElsewhere,
+  lastMsOf,
+  nextPauses,
+  silenceMsOf,
+  storedUntilMs,
+  weekMs,
+} from "./lines.ts";
 export * from "./logs.ts";
 export * from "./marks.ts";
 export * from "./pair-sides.ts";

@@ -4,13 +4,24 @@
  */
 
 import { manifestsOf, recordedEnd } from "../archive/index.ts";
+import { hasManifest } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import type { Manifest } from "../types.ts";
 import { linkedLineages } from "./inferred/families.ts";
 import { unrecordedLines } from "./inferred/lines.ts";
 import { growthOf } from "./logs.ts";
-import { beganEmpty, beginMsOf, endMsOf, isBackup, isHistory, overlap, unique } from "./states.ts";
-import type { Line, StoredName } from "./types.ts";
+import {
+  areAtTwoPlaces,
+  beganEmpty,
+  beginMsOf,
+  endMsOf,
+  isBackup,
+  isHistory,
+  overlap,
+  placeOf,
+  unique,
+} from "./states.ts";
+import type { Graph, Line, StoredName } from "./types.ts";
 
 /** In the order in which they began. */
 export function linesIn({ prefix, contents }: StoredName): Line[] {
@@ -45,6 +56,7 @@ function lineOf(
     lineages: lastOfEachLineage.map(({ lineage }) => lineage),
     family: new Set(lastOfEachLineage.flatMap((it) => [...linkedLineages(it, known)])),
     addressHashes: states.findLast(({ origin }) => origin?.places)?.origin?.places ?? [],
+    site: states.findLast(({ origin }) => origin?.site)?.origin?.site,
   };
 }
 
@@ -93,3 +105,64 @@ export function hasStoredSince(earlier: Line, later: Line): boolean {
     )
   );
 }
+
+const hourMs = 3_600_000;
+export const weekMs = 7 * 24 * hourMs;
+/** Enough to show a schedule beside a few backups by hand. */
+const pausesMax = 5;
+/** With only one pause to go by, a wrong clock must not set the wait to years. */
+const usualPauseMsMax = 5 * weekMs;
+
+const hoursBetween = (earlierMs: number, laterMs: number): number =>
+  Math.max(0, Math.round((laterMs - earlierMs) / hourMs));
+
+/** The hours between the last backups, newest first. `backups` are of one line, oldest first. */
+function pausesOf(backups: readonly Manifest[]): readonly number[] {
+  const times = backups.slice(-pausesMax - 1).map(beginMsOf);
+  const stored = times.slice(1).map((ms, at) => hoursBetween(times[at] ?? ms, ms));
+  return backups.at(-1)?.origin?.pausesHours ?? stored.reverse();
+}
+
+/** What the line's next backup records as `pausesHours`. */
+export function nextPauses({ backups }: Line, nowMs: number): number[] {
+  const last = backups.at(-1);
+  if (last === undefined) return [];
+  return [hoursBetween(beginMsOf(last), nowMs), ...pausesOf(backups)].slice(0, pausesMax);
+}
+
+/**
+ * How long the cluster that took these backups must be silent until it counts as gone: a week, or
+ * two of its usual pauses if that is longer. The usual pause is the second longest of the last ones.
+ * So neither backups by hand nor one outage or jump of a clock change it.
+ */
+export function silenceMsOf(backups: readonly Manifest[]): number {
+  const [longest = 0, usual = longest] = pausesOf(backups).toSorted((a, b) => b - a);
+  return Math.max(weekMs, 2 * Math.min(usual * hourMs, usualPauseMsMax));
+}
+
+/**
+ * When these lines have last stored, by the writer's clock or by the storage's, whichever is
+ * earlier. So a writer whose clock is ahead cannot shorten another cluster's silence.
+ */
+export function storedUntilMs({ own }: Graph, lines: readonly Line[]): number {
+  const earlierOf = (writersMs: number, storagesMs = 0): number =>
+    storagesMs > 0 ? Math.min(writersMs, storagesMs) : writersMs;
+  const manifests = new Set(lines.flatMap(({ backups }) => backups));
+  const backups = own.contents.backups
+    .filter(hasManifest)
+    .filter(({ manifest }) => manifests.has(manifest));
+  const ends = lines.flatMap((it) => it.histories).flatMap(({ segments }) => segments.slice(-1));
+  return [
+    ...backups.map(({ manifest, artifact }) =>
+      earlierOf(beginMsOf(manifest), artifact?.modifiedMs),
+    ),
+    ...ends.map(({ endMs, modifiedMs }) => earlierOf(endMs, modifiedMs)),
+  ].reduce((most, it) => Math.max(most, it), 0);
+}
+
+/** Whether the line has only run at other addresses or in other sites than the last of `earlier`. */
+export const isElsewhere = (line: Line, earlier: Line): boolean =>
+  areAtTwoPlaces(line, earlier) &&
+  line.states.every(
+    (it) => it.origin?.places === undefined || areAtTwoPlaces(placeOf(it), earlier),
+  );

@@ -52,6 +52,8 @@ export interface Line {
    * are recorded.
    */
   readonly addressHashes: readonly string[];
+  /** The Kubernetes that has recorded itself last. Undefined on the command line, and before 0.17. */
+  readonly site: string | undefined;
 }
 
 /** Where a standby left its source's log. */

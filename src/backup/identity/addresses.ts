@@ -13,6 +13,7 @@ export interface MemberUrls {
 
 /** A manifest must fit into a Job's report. */
 const addressesMax = 7;
+const addressLengthMax = 64;
 
 const isLocal = (url: string): boolean =>
   /^unixs?:|^(\w+:\/\/)?(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:|\/|$)/.test(url);
@@ -24,11 +25,11 @@ function partsOf(url: string, machine: string): [string | undefined, string | un
 }
 
 /**
- * Hashes of the members' client addresses. Peer URLs would not do: a copied disk keeps its peer
- * URL, but advertises its own client URL. Loopback addresses are equal on all machines, so if the
- * members advertise no others, the command's endpoints are hashed.
+ * The members' client addresses, each as host and port. Peer URLs would not do: a copied disk keeps
+ * its peer URL, but advertises its own client URL. Loopback addresses are equal on all machines, so
+ * if the members advertise no others, the command's endpoints count.
  */
-export function addressHashesOf(
+export function addressesOf(
   members: readonly MemberUrls[],
   endpoints: readonly string[],
   machine: string,
@@ -43,8 +44,14 @@ export function addressHashesOf(
       .join(" ")
       .replace(/^[^.]+\.(?=[^.]+\.[^.]+\.svc[. ])/, ""),
   );
-  return [...new Set(addresses)].slice(0, addressesMax).map((it) => shortHash(it).slice(0, 8));
+  return [...new Set(addresses)].slice(0, addressesMax);
 }
+
+export const hashOfAddress = (address: string): string => shortHash(address).slice(0, 8);
+
+/** As HOST:PORT, without the user and password that a URL may have. */
+export const textOfAddress = (address: string): string =>
+  address.replace(/^.*@/, "").trim().replace(" ", ":").slice(0, addressLengthMax);
 
 /**
  * What the default lineage adds to the cluster ID. That ID comes from the token and the peer URLs. So clusters

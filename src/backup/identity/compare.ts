@@ -9,18 +9,19 @@ import { type ArchiveStore, endOf } from "../archive/index.ts";
 import { type ChosenMember, readLinearizably } from "../cluster/choose-member.ts";
 import { askTimeoutMs, hasEntry, hasOtherLog, probe } from "../cluster/log.ts";
 import {
+  areAtOnePlace,
   clusterIdOf,
   hasGrownSince,
   isBackup,
   isHistory,
   type Line,
-  overlap,
+  placeOf,
   type StoredState,
 } from "../graph/index.ts";
 import type { Job } from "../job.ts";
 import type { Manifest } from "../types.ts";
 import { compareHashes, type Evidence } from "./hashes.ts";
-import { hasItsId, isAtSameAddress, type RunningCluster } from "./running.ts";
+import { hasItsId, type RunningCluster } from "./running.ts";
 
 /** A member of the running cluster to send requests to, and the storage to compare it with. */
 export interface ClusterConnection extends Pick<Job, "signal" | "nowMs"> {
@@ -82,7 +83,7 @@ export async function compare(
  * Some of those may be from a copied disk, which joins the line until the original stores again.
  * Say the copy saves revision 60 while the original is at 50. Compared with that backup, the
  * original would look rolled back, and lose its line. So a cluster with a hold is not compared with
- * objects from another address, or with those after which its retained history has grown.
+ * objects from another address or site, or with those after which its retained history has grown.
  */
 function statesItMustHave(own: RunningCluster, line: Line): StoredState[] {
   const { states, histories, newest, isInferred } = line;
@@ -92,8 +93,7 @@ function statesItMustHave(own: RunningCluster, line: Line): StoredState[] {
   if (retainedHistory === undefined)
     return states.filter((it) => !isInferred || isBackup(it) || it === newest);
   const mayBeOfCopy = (state: StoredState): boolean =>
-    !overlap(state.origin?.places ?? [], own.addressHashes) ||
-    hasGrownSince(retainedHistory, state);
+    !areAtOnePlace(placeOf(state), own) || hasGrownSince(retainedHistory, state);
   return [
     retainedHistory,
     ...states.slice(states.indexOf(retainedHistory) + 1).filter((it) => !mayBeOfCopy(it)),
@@ -120,13 +120,13 @@ async function compareBackup(
     // A rolled-back data directory may have lost entries but no write. It then stays in its line.
     // If it began a new one, its equal hash would lead it back to this one later.
     const hasLostNothing =
-      isAtSameAddress(own, line) &&
+      areAtOnePlace(own, line) &&
       (await compareHashes(client, endpoint, backup, signal)) === "Same";
     return hasLostNothing ? "Same" : "Other";
   }
   // The usual case skips the hash. That reads all data, and etcd applies no writes meanwhile.
   const isIdentified = own.identity ? hasItsId(own, line) : own.givenLabels !== undefined;
-  if (isIdentified && !needsProof && isAtSameAddress(own, line)) return "None";
+  if (isIdentified && !needsProof && areAtOnePlace(own, line)) return "None";
   return await compareHashes(client, endpoint, backup, signal);
 }
 

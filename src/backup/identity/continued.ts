@@ -2,10 +2,11 @@
 
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
+  areAtOnePlace,
   clusterIdOf,
   type Line,
   lineageRefsOf,
-  overlap,
+  placeOf,
   type StoredState,
 } from "../graph/index.ts";
 import type { Evidence } from "./hashes.ts";
@@ -36,8 +37,8 @@ function mayBeItsOwn(own: RunningCluster, line: Line): boolean {
   return line.ids.length === 0 && revision > (identity.parentRevision ?? 0);
 }
 
-const storedHere = ({ addressHashes }: RunningCluster, { states }: Line): StoredState[] =>
-  states.filter(({ origin }) => overlap(origin?.places ?? [], addressHashes));
+const storedHere = (own: RunningCluster, { states }: Line): StoredState[] =>
+  states.filter((it) => areAtOnePlace(placeOf(it), own));
 
 /**
  * Whether the line has ever stored from this address. Its last address may be another one, because

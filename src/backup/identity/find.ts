@@ -17,6 +17,7 @@ import {
   graphOf,
   type Labels,
   type Line,
+  nextPauses,
   overlap,
   promotionRef,
   takeoverPoints,
@@ -24,7 +25,7 @@ import {
 } from "../graph/index.ts";
 import { type ArchiveOptions, type SaveOptions, unknownLineage } from "../options.ts";
 import type { BackupOrigin, DataIdentity } from "../types.ts";
-import { addressHashesOf, suffixOf } from "./addresses.ts";
+import { addressesOf, hashOfAddress, suffixOf, textOfAddress } from "./addresses.ts";
 import { classify, namedParent, type RestoreFacts } from "./classify.ts";
 import { type ClusterConnection, compare } from "./compare.ts";
 import { candidatesOf, continuedLine } from "./continued.ts";
@@ -41,7 +42,10 @@ import { hasItsId, type RunningCluster } from "./running.ts";
 export interface Identified {
   /** The labels to store. They fill in what the command line has left to defaults. */
   readonly labels: Labels & { readonly schedule?: string };
-  readonly origin: Pick<BackupOrigin, "identity" | "line" | "places" | "site">;
+  readonly origin: Pick<
+    BackupOrigin,
+    "identity" | "line" | "places" | "site" | "address" | "pausesHours"
+  >;
   /** Why the line is not known. */
   readonly problem?: string;
 }
@@ -64,12 +68,13 @@ export async function identify(
 ): Promise<Identified> {
   let origin: Identified["origin"] = options.site === undefined ? {} : { site: options.site };
   try {
-    const own = await describe(options, connection);
+    const { address, ...own } = await describe(options, connection);
     const { identity, addressHashes } = own;
     const parents = identity?.parents && { parents: identity.parents.slice(0, parentsMax) };
     origin = {
       ...origin,
       places: addressHashes,
+      ...(address && { address }),
       ...(identity && { identity: { ...identity, ...parents } }),
     };
     if (contents === undefined) return { labels: { lineage: options.lineage }, origin };
@@ -78,13 +83,15 @@ export async function identify(
     const ancestors = unique([...(options.ancestors ?? []), ...found]);
     const schedule =
       options.schedule ?? (own.givenLabels ? undefined : scheduleOf(options, lineage));
+    const stored = graph.lines.find(({ id }) => id === line.id);
+    const pausesHours = stored ? nextPauses(stored, connection.nowMs()) : [];
     return {
       labels: {
         lineage,
         ...(ancestors.length > 0 && { ancestors }),
         ...(schedule && { schedule }),
       },
-      origin: { ...origin, line },
+      origin: { ...origin, line, ...(pausesHours.length > 0 && { pausesHours }) },
     };
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
@@ -100,9 +107,9 @@ function scheduleOf(options: Options, lineage: string): string | undefined {
 }
 
 async function describe(
-  { lineage, ancestors }: Options,
+  { lineage, ancestors, site }: Options,
   { client, member: { endpoint, clusterId }, store, signal }: ClusterConnection,
-): Promise<RunningCluster> {
+): Promise<RunningCluster & { readonly address: string }> {
   const [answer, { members }] = await Promise.all([
     probe(client, endpoint).catch((error: unknown) => {
       if (!(error instanceof RpcError && error.code === "Unimplemented")) throw error;
@@ -115,13 +122,16 @@ async function describe(
     identity,
   } = answer?.ancestry ?? quoinpb.newAncestry({});
   const clusterID = clusterId.toString(16);
+  const addresses = addressesOf(members, client.endpoints, hostname());
   return {
     prefix: store.prefix,
     clusterID,
     retainedHistories,
     parentRefs,
     identity: identityOf(identity),
-    addressHashes: addressHashesOf(members, client.endpoints, hostname()),
+    address: textOfAddress(addresses[0] ?? ""),
+    addressHashes: addresses.map(hashOfAddress),
+    site,
     givenLabels:
       lineage === unknownLineage ? undefined : { lineage, ...(ancestors && { ancestors }) },
     defaultLineage: clusterID + suffixOf(members, endpoint, hostname()),

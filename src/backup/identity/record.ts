@@ -6,6 +6,7 @@
 
 import { ancestorsMax } from "../catalog/manifests.ts";
 import {
+  areAtOnePlace,
   type Graph,
   type Labels,
   type Line,
@@ -102,8 +103,8 @@ function relationsOf(
       return { since, isNew: graph.lines.length > 0 && (own.identity?.isLate ?? !own.identity) };
     case "Forked":
       // A rolled-back data directory joins its original's family, so that a restore takes the later
-      // of the two. A copy at another address does not.
-      return { since, relative: beginning.originals.find((it) => isAtSameAddress(own, it)) };
+      // of the two. A copy at another address or site does not.
+      return { since, relative: beginning.originals.find((it) => areAtOnePlace(own, it)) };
     case "Returned":
       // Its line is placed before its successor's, so that it cannot supersede the cluster that
       // replaced it.

@@ -22,6 +22,7 @@ export interface RunningCluster {
   /** References to the histories and backups that the data descends from (../graph/parents.ts). */
   readonly parentRefs: readonly string[];
   readonly addressHashes: readonly string[];
+  readonly site?: string | undefined;
   /** The labels on the command line. Undefined without `--lineage`. */
   readonly givenLabels: Labels | undefined;
   /** The lineage without `--lineage`. A new line adds a number if it is taken. */
@@ -38,6 +39,7 @@ export const hasItsId = ({ identity }: RunningCluster, line: Line): boolean =>
 export const membersKeepLogFor = ({ retainedHistories }: RunningCluster, line: Line): boolean =>
   line.histories.some(({ id }) => retainedHistories.includes(id));
 
+/** It ignores the site, so it also holds for the same Service in another Kubernetes. */
 export const isAtSameAddress = ({ addressHashes }: RunningCluster, line: Line): boolean =>
   overlap(addressHashes, line.addressHashes);
 

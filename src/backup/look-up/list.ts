@@ -48,7 +48,7 @@ export async function listStorage(
 async function listArchives(
   prefixes: ReadonlySet<string>,
   stored: readonly StoredBackup[],
-  { destination, logger, nowMs }: Job,
+  { destination, logger, nowMs, site }: Job,
 ): Promise<ListedArchive[]> {
   const archives: ListedArchive[] = [];
   for (const prefix of prefixes) {
@@ -61,7 +61,7 @@ async function listArchives(
       logger.warn("a history is not listed: it needs a newer Quoin", { key, format });
     const graph = graphOf({ prefix, contents: archiveContents });
     const { warning: problem } = outlookOf(
-      { graph, uri: destination.uri, nowMs: nowMs() },
+      { graph, uri: destination.uri, nowMs: nowMs(), site },
       undefined,
     );
     if (problem)

@@ -31,7 +31,8 @@ export async function checkRestore(
       ? await findRelatives(place, own.contents)
       : { found: [] };
     const whole = graphOf(own, relatives.found);
-    const outlook = judge({ graph: whole, uri: place.destination.uri, nowMs: job.nowMs() });
+    const { uri } = place.destination;
+    const outlook = judge({ graph: whole, uri, nowMs: job.nowMs(), site: job.site });
     if (relatives.warning === undefined) return outlook;
     const unread = "The check of a restore could not read the other names in this storage.";
     return { ...outlook, remark: joined([outlook.remark, unread]) };

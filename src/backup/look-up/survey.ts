@@ -45,7 +45,7 @@ export async function survey(
   const place = storeOf(choice, job);
   const read = () => job.steps.run("find", () => readEarlier(place, question));
   const isOfOtherSite = ({ line }: Tip): boolean =>
-    site !== undefined && (siteOf(line) ?? site) !== site;
+    site !== undefined && (line.site ?? site) !== site;
   let found = await read();
   const watch = await watchLogs(place, found.tips.filter(isOfOtherSite), job);
   // During the wait, the other site may have stopped its archiver, or begun another history.
@@ -86,12 +86,8 @@ async function readEarlier(
   return { graph, listing, lines, tips, untilMs };
 }
 
-/** A writer that records no site, such as the command line, does not change it. */
-const siteOf = ({ states }: Line): string | undefined =>
-  states.findLast(({ origin }) => origin?.site !== undefined)?.origin?.site;
-
 function headOf({ verified }: Graph, { line, state }: Tip): StoredHead {
-  const site = siteOf(line);
+  const { site } = line;
   if (isHistory(state)) return { ...endOfLog(state), history: state.id, ...(site && { site }) };
   const flaw = !verified.has(state) && { isUnverified: true as const };
   return { ...markOf(state), key: state.key, ...(site && { site }), ...flaw };
@@ -145,7 +141,7 @@ function unreadableHead(found: EarlierData, readable: readonly StoredHead[]): St
 }
 
 function logsWithoutBase(line: Line): StoredHead[] {
-  const site = siteOf(line);
+  const { site } = line;
   return line.histories
     .filter(({ segments, damagedSegments }) => segments.length + damagedSegments.length > 0)
     .map((it) => ({ ...endOfLog(it), history: it.id, ...(site && { site }) }));

@@ -16,6 +16,7 @@ import {
 } from "../archive/index.ts";
 import type { ArchiveTarget } from "../archive-types.ts";
 import { type ChosenState, choose, stateOf } from "../choice/choose.ts";
+import type { Reader } from "../choice/copies.ts";
 import { aboutOtherNames } from "../choice/other-names.ts";
 import type { ResolvedTarget } from "../choice/resolved.ts";
 import { aboutChildrenAt } from "../choice/rivals.ts";
@@ -27,6 +28,7 @@ import {
   graphOf,
   isHistory,
   isSameLog,
+  type Narrowing,
   nameOf,
   wasArchived,
 } from "../graph/index.ts";
@@ -83,9 +85,11 @@ export async function findTarget(
 ): Promise<FoundTarget> {
   const store = storeOf(source, job);
   const choice = typeof source === "string" ? undefined : source;
+  // The epochs of a pair decide which of its clusters may serve.
+  const asked = { ...choice, site: job.site, acceptsCopy: choice?.sides !== undefined };
   const resolve = (graph: Graph): FoundTarget => ({
     store,
-    ...chooseTryingDamagedSegments(graph, target, choice),
+    ...chooseTryingDamagedSegments(graph, target, asked),
   });
   const reread = async (): Promise<FoundTarget> => resolve(await readGraph(store));
   const graph = await readGraph(store);
@@ -137,7 +141,7 @@ export async function findTarget(
 function chooseTryingDamagedSegments(
   graph: Graph,
   target: ArchiveTarget | undefined,
-  choice: BackupChoice | undefined,
+  choice: Narrowing & Reader,
 ): ChosenState & Pick<FoundTarget, "graph"> {
   const chooseIn = (it: Graph) => ({ graph: it, ...choose(it, target, choice) });
   try {

@@ -72,7 +72,7 @@ async function amongBackups(choice: BackupChoice, job: Job): Promise<KnownBackup
   const { prefix } = storeOf(choice, job);
   const backups = await readCatalog(job.destination, prefix);
   const graph = graphOfBackups(prefix, backups);
-  const chosen = choose(graph, {}, choice);
+  const chosen = choose(graph, {}, { ...choice, site: job.site });
   for (const problem of chosen.warnings)
     job.logger.warn("this may not be the wanted backup", { problem: String(problem) });
   return { ...chosen, graph };

@@ -15,7 +15,7 @@ import { baseName } from "../object-keys.ts";
 import type { Destination } from "../types.ts";
 import { nowWithoutJumpMs } from "./age.ts";
 import { type ExpiryRules, expiredKeys, graceMs, neededBases } from "./expiry.ts";
-import { abandonedLogs, type OwnLineHint, ownStates } from "./own.ts";
+import { abandonedLogs, foreignLogs, type OwnLineHint } from "./own.ts";
 
 /** Which backups and histories a schedule's retention is about. */
 export interface ArchiveScope extends Labels, Pick<ExpiryRules, "windowMs" | "lockMs"> {
@@ -23,6 +23,8 @@ export interface ArchiveScope extends Labels, Pick<ExpiryRules, "windowMs" | "lo
   readonly prefix: string;
   /** `<namespace>/<name>`. An archiver without a schedule owns only its log and its extra bases. */
   readonly schedule: string | undefined;
+  /** The Kubernetes that the run is in. */
+  readonly site?: string | undefined;
 }
 
 /** Most objects of the archive that one run deletes. The next run continues. */
@@ -55,12 +57,7 @@ export class ArchiveRetention {
     this.#scope = scope;
     this.#graph = graph;
     this.#own = new Set(ours.map(({ key }) => key));
-    const states = ownStates(graph, scope, nowMs);
-    // Log without a base restores nothing, so it may expire whoever has written it. Log with a
-    // damaged base is protected, because the user may still repair that base.
-    this.#foreign = graph.own.contents.histories
-      .filter((it) => !states.has(it) && (it.bases.length > 0 || it.hasDamagedBase))
-      .map(({ id }) => id);
+    this.#foreign = foreignLogs(graph, scope, nowMs).map(({ id }) => id);
     this.#nowMs = nowMs;
   }
 

@@ -12,8 +12,9 @@ import {
 import { evidenceOfSplits, familyOf, type Graph } from "../graph/index.ts";
 import { parseArtifactKey } from "../object-keys.ts";
 import type { Manifest } from "../types.ts";
+import { isOwnedBy } from "./age.ts";
 import type { ArchiveScope } from "./archive-retention.ts";
-import { claimMs, isOwnedBy, type OwnLineHint, ownStates } from "./own.ts";
+import { claimMs, type OwnLineHint, ownStates } from "./own.ts";
 
 /** Which artifacts a schedule's retention is about. */
 export interface PruneScope extends ArchiveScope, OwnLineHint {}

@@ -19,6 +19,7 @@ export function scopeOf(options: KeepingOptions, schedule: string | undefined): 
     lineage: options.lineage,
     ancestors: options.ancestors ?? [],
     schedule,
+    site: options.site,
     windowMs: options.windowMs,
     lockMs: options.lock?.periodMs,
   };

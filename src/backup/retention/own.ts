@@ -2,24 +2,19 @@
  * Decides whose backups a run of retention may delete (../graph/DESIGN.md#retention). Does no I/O.
  */
 
-import { type ArchivedHistory, recordedEnd } from "../archive/index.ts";
+import type { ArchivedHistory } from "../archive/index.ts";
 import type { StoredBackup } from "../catalog/catalog.ts";
 import { sequenceOf } from "../catalog/manifests.ts";
 import {
-  beginMsOf,
-  endMsOf,
-  forksOf,
   type Graph,
   hasOnlyLog,
   type Line,
   lastMsOf,
-  overlap,
-  replacementsOf,
   type StoredState,
   withReplaced,
 } from "../graph/index.ts";
-import type { Manifest } from "../types.ts";
-import { nowWithoutJumpMs } from "./age.ts";
+import { presentMsOf } from "./age.ts";
+import { type OwnRun, sparedStates } from "./spared.ts";
 
 /**
  * Identifies the line of the cluster for which retention runs: by the line's ID, by the archiver's
@@ -36,24 +31,14 @@ export interface OwnLineHint {
   readonly newBackupKey?: string | undefined;
 }
 
-type Run = OwnLineHint & { readonly lineage: string; readonly schedule: string | undefined };
+type Run = OwnLineHint & OwnRun & { readonly lineage: string };
 
-/**
- * Within this time, a cluster that only seemed replaced or moved stores again, or its user notices
- * that it does not.
- */
-const sparedMs = 7 * 86_400_000;
 const dayMs = 86_400_000;
 /**
  * A run writes the key claim KEY.storing.json while it stores a backup. One that is older than this
  * belongs to a dead run.
  */
 export const claimMs = 7 * dayMs;
-/**
- * Bounds the spared backups, because a Job that reaches its member on loopback may have a new host
- * name at each run.
- */
-const earlierAddressesMax = 2;
 
 const hasLineHint = ({ line, history, newBackupKey }: OwnLineHint): boolean =>
   (line ?? history ?? newBackupKey) !== undefined;
@@ -69,16 +54,7 @@ function lineOfRun({ lines }: Graph, run: Run): Line | undefined {
 
 /**
  * The objects that this run may delete if the rules drop them: those of its own line and of the
- * lines that it has replaced, without the backups that must be spared.
- *
- * A writer can be wrong about its line, and the storage shows that only later. Say production P
- * saves daily. A drill D is restored in another network that has the same addresses, and saves
- * under P's name. D looks like a restore in place, so it records that it replaces P, and its
- * retention begins to delete P's backups. Once P saves again, P counts as alive, and D leaves it
- * alone. Until then P must not lose everything, so its last verified backup is spared for a week.
- *
- * A copied disk causes the same problem within one line, because it looks like a move to a new
- * address. So the last backups from earlier addresses are spared too.
+ * lines that it has replaced, without those that must be spared.
  */
 export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<StoredState> {
   const own = lineOfRun(graph, run);
@@ -87,51 +63,23 @@ export function ownStates(graph: Graph, run: Run, nowMs: number): ReadonlySet<St
   const goesByLabels = own === undefined ? !hasLineHint(run) : own.isInferred;
   if (goesByLabels) return new Set(graph.lines.flatMap((it) => (it.isInferred ? it.states : [])));
   if (own === undefined) return new Set();
-  const lines = withReplaced(graph, [own]);
-  const states = new Set(lines.flatMap((it) => it.states));
-  for (const line of lines) {
-    const sinceMs = line === own ? own.since : replacedMsOf(graph, line, lines);
-    const later = lines.filter(({ since }) => since >= sinceMs);
-    const presentMs = presentMsOf(later, run, nowMs, sparedMs);
-    const isInGrace = (backup: Manifest): boolean =>
-      presentMs - Math.max(beginMsOf(backup), sinceMs) < sparedMs;
-    const forks = forksOf(graph, line).filter((it) => !lines.includes(it));
-    const spared = [...lastBackups(line, own).filter(isInGrace), ...sharedWithForks(line, forks)];
-    for (const backup of spared) states.delete(backup);
-  }
-  return states;
+  const states = new Set(withReplaced(graph, [own]).flatMap((it) => it.states));
+  return states.difference(sparedStates(graph, own, run, nowMs));
 }
 
 /**
- * When the first of `lines` took the place of `line`. Later restores do not begin its week again,
- * because a cluster that is restored every night would then keep a backup of each night for ever.
+ * The histories that this run must not expire. Log without a base restores nothing, so it may expire
+ * whoever has written it, unless it is spared. A damaged base counts, because the user may still
+ * repair it.
  */
-function replacedMsOf(graph: Graph, line: Line, lines: readonly Line[]): number {
-  const successors = replacementsOf(graph, line).filter((it) => lines.includes(it));
-  return Math.min(...successors.map(({ since }) => since));
+export function foreignLogs(graph: Graph, run: Run, nowMs: number): ArchivedHistory[] {
+  const own = lineOfRun(graph, run);
+  const states = ownStates(graph, run, nowMs);
+  const replaced = own ? withReplaced(graph, [own]).flatMap(({ histories }) => histories) : [];
+  return graph.own.contents.histories.filter(
+    (it) => !states.has(it) && (it.bases.length > 0 || it.hasDamagedBase || replaced.includes(it)),
+  );
 }
-
-/**
- * The present without a clock's jump, as these lines show it by the backups of the run's schedule,
- * and by the ends of their logs. A backup by hand does not count, and neither does a log that has
- * not grown between those backups. They may never expire, so the step after them would always pass
- * for a jump.
- */
-function presentMsOf(lines: readonly Line[], run: Run, nowMs: number, spanMs: number): number {
-  const backups = lines.flatMap((it) => it.backups).filter((it) => isOwnedBy(run.schedule, it));
-  const dated = backups.length > 0 ? backups : lines.map(({ newest }) => newest);
-  const hasEnded = ({ id }: ArchivedHistory): boolean =>
-    backups.length > 1 &&
-    new Set(backups.map((it) => recordedEnd(it.origin, id)?.endMs)).size === 1;
-  const logs = lines
-    .flatMap((it) => it.histories)
-    .filter((it) => it.segments.length > 0 && !hasEnded(it));
-  return nowWithoutJumpMs([...dated.map(beginMsOf), ...logs.map(endMsOf)], nowMs, spanMs);
-}
-
-/** Whether the retention of this schedule, and no other, deletes the backup. */
-export const isOwnedBy = (owner: string | undefined, { schedule, archive }: Manifest): boolean =>
-  schedule === owner && (schedule !== undefined || archive?.extra === true);
 
 /**
  * The logs of other clusters that have no backup left. Such a log restores nothing, and its schedule
@@ -145,7 +93,7 @@ export function abandonedLogs(graph: Graph, run: Run, nowMs: number): ArchivedHi
   const own = lineOfRun(graph, run);
   if (own === undefined) return [];
   const lines = withReplaced(graph, [own]);
-  const presentMs = presentMsOf(lines, run, nowMs, dayMs);
+  const presentMs = presentMsOf(lines, run.schedule, nowMs, dayMs);
   const isDayAgo = (ms: number): boolean => ms + dayMs < presentMs;
   const mayBeBase = (backup: StoredBackup): boolean =>
     backup.kind === "unknown" ||
@@ -155,34 +103,8 @@ export function abandonedLogs(graph: Graph, run: Run, nowMs: number): ArchivedHi
   // A clock that is behind dates a new log in the past, but cannot lower its sequence.
   const hasEnded = (line: Line): boolean =>
     isDayAgo(Math.max(lastMsOf(line), sequenceOf(line.newest)));
+  const spared = sparedStates(graph, own, run, nowMs);
   return graph.lines
     .filter((it) => it !== own && hasOnlyLog(it) && hasEnded(it))
-    .flatMap(({ histories }) => histories);
+    .flatMap(({ histories }) => histories.filter((it) => !spared.has(it)));
 }
-
-/** Newest first. */
-const fromEarlierAddresses = ({ backups, addressHashes }: Line): Manifest[] =>
-  backups
-    .filter(({ origin }) => origin?.places !== undefined && !overlap(origin.places, addressHashes))
-    .reverse();
-
-/**
- * The last backup from each earlier address, and the last one of a replaced line. A verified one is
- * preferred.
- */
-function lastBackups(line: Line, own: Line): Manifest[] {
-  const byAddress = Map.groupBy(fromEarlierAddresses(line), ({ origin }) => String(origin?.places));
-  const groups = [...byAddress.values()].slice(0, earlierAddressesMax);
-  if (line !== own) groups.push(line.backups.toReversed());
-  return groups.flatMap((some) => some.find(({ verified }) => verified) ?? some.slice(0, 1));
-}
-
-/**
- * Once a fork shows, the line's earlier backups from other addresses may be the other cluster's, so
- * they stay. The line's first backup stays too, because its address distinguishes a copied disk
- * from a rolled-back data directory.
- */
-const sharedWithForks = (line: Line, forks: readonly Line[]): Manifest[] =>
-  fromEarlierAddresses(line).filter((backup) =>
-    forks.some(({ since }) => sequenceOf(backup) < since || backup === line.backups[0]),
-  );

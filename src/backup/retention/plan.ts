@@ -46,7 +46,7 @@ export function droppedOf(
  */
 export function lossOfNewest(graph: Graph, toDelete: readonly Manifest[]): string | undefined {
   try {
-    const { backup } = choose(graph);
+    const { backup } = choose(graph, {}, { acceptsCopy: true });
     if (backup === undefined || !toDelete.includes(backup)) return undefined;
     return `The rules would delete ${backup.key}, which a restore takes. Nothing was deleted; the next backup ends this.`;
   } catch (error) {

@@ -34,14 +34,13 @@ interface CopyRun {
 export async function checkCopyOutlook(
   options: CopyOptions,
   run: CopyRun,
-  from: Job,
   to: Job,
 ): Promise<Omit<JobReport, "seconds">> {
   const { first, selection, sources, alreadyCopied } = run;
   const leftOut = newerLeftOut(first, selection, alreadyCopied);
   if (leftOut?.hasStopped)
     return { outcome: "Failed", reason: "InvalidConfig", ...messageField(leftOut.message) };
-  const { verdict, warning, remark } = await outlookOfSecond(options, run, from, to);
+  const { verdict, warning, remark } = await outlookOfSecond(options, run, to);
   const warnings = [leftOut?.message, warning && say`This is about the second storage. ${warning}`];
   const remarks = [
     remark,
@@ -59,15 +58,13 @@ export async function checkCopyOutlook(
 function outlookOfSecond(
   options: CopyOptions,
   { sources, alreadyCopied }: CopyRun,
-  from: Job,
   to: Job,
 ): Promise<Outlook> {
   const wanted = sources.filter((it) => !isSafetyBackup(it)).sort(newestFirst);
   const newest = wanted.find((it) => !it.possiblyStale) ?? wanted[0];
-  const source = { uri: from.destination.uri, backups: sources.toSorted(newestFirst).reverse() };
   const copied = { key: newest?.key, isFirst: alreadyCopied.size === 0 };
   return checkRestore(storeOf(options, to), copied, to, (second) => {
-    const written = { ...second, source };
+    const written = { ...second, originals: sources };
     const backup = newest && backupWithKey(written.graph, newest.key);
     if (backup !== undefined) return outlookOfBackup(written, backup);
     const outlook = outlookOf(written, undefined);

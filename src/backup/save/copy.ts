@@ -94,7 +94,7 @@ export async function copy(options: CopyOptions, from: Job, to: Job): Promise<Jo
     return { outcome: "Failed", reason: problem.code, ...messageField(text), ...figures() };
   }
   const run = { first, selection, sources, alreadyCopied: new Set(copiesByKey.keys()) };
-  const verdict = await checkCopyOutlook(options, run, from, to);
+  const verdict = await checkCopyOutlook(options, run, to);
   const warning = warningField([reportedWarning(verdict), retentionWarning(to.pruned)]);
   const message = messageField(joined([`${summary}.`, reportedMessage(verdict)]));
   return { ...verdict, ...warning, ...message, ...figures() };

@@ -77,7 +77,7 @@ export function beyondReach(
   const backups = contents.backups.filter((it) => !hasManifest(it) || !isOfUnrelated(it.manifest));
   const related = graphOf({ prefix, contents: { ...contents, histories, backups } });
   try {
-    return { warnings: choose(related, {}, { lineage, schedule }).warnings };
+    return { warnings: choose(related, {}, { lineage, schedule, acceptsCopy: true }).warnings };
   } catch (error) {
     // history-choice.ts handles diverged histories. A diverged cluster's backup has no write of the
     // standby's source.

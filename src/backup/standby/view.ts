@@ -175,7 +175,8 @@ export class ArchiveView {
   newest(): ArchivedHistory | undefined {
     let comparedHistories = this.histories;
     try {
-      ({ comparedHistories } = choose(this.graph, {}, this.#choice));
+      // An original that still runs shows that by its log, which the standby keeps reading.
+      ({ comparedHistories } = choose(this.graph, {}, { ...this.#choice, acceptsCopy: true }));
     } catch (error) {
       // The state before a hole is better than none.
       if (!isOf(error, ["TargetUnavailable"])) throw error;

@@ -30,7 +30,7 @@ const fork = { ...original, line: { id: "a.2", since: msOf(40) } };
 const restored = (id: string, second: number) => ({
   identity: { id, parents: ["a"], parentRevision: 30 },
   line: { id, since: msOf(second), parent: "a" },
-  places: [id],
+  places: ["here"],
 });
 const running = {
   identity: original.identity,

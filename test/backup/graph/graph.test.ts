@@ -31,7 +31,7 @@ test("the example in DESIGN.md gives the edges, restores and deletions that it d
   assert.deepEqual([manifest?.key, warning], [key, undefined]);
 
   const drill = await bucket.save(restored("c", 50, ["b", "a"]), 50);
-  assert.match((await bucket.newest()).warning ?? "", /restored copy/);
+  await assert.rejects(bucket.newest(), /its original may still be running/);
   await bucket.save(second, 60);
   await assert.rejects(bucket.newest(), { code: "AmbiguousSource" });
   assert.deepEqual(edgesOf(await bucket.graph()), ["a replaced b", "a restored b", "b restored c"]);
@@ -119,7 +119,7 @@ test("a default schedule leads restores and checks to the restored cluster, and 
   await bucket.save(first, 10);
   await bucket.save(heir("d", 20), 20);
   await bucket.save(first, 30);
-  const { key } = await bucket.save(heir("b", 40), 40);
+  const { key } = await bucket.save(heir("b", 40), 8 * 86_400);
   const choice = { cluster, schedule: labelsOf("a").schedule };
   assert.equal((await bucket.newest(choice)).manifest?.key, key);
   const { checked } = await verifyAll(choice, bucket.job, { kind: "Checksum" } as VerifyMethod);

@@ -33,19 +33,17 @@ test("an unverified backup warns, whether or not an older one is verified", asyn
   assert(String(warning).includes(`take another: --key=${key} `), String(warning));
 });
 
-test("a refusal names the command that deletes the other cluster's oldest backup, as one line of a shell", async () => {
+test("a refusal names the other cluster's ID, and no command that deletes its backups", async () => {
   const bucket = new TestBucket();
   await bucket.save(original, 10);
-  const drill = { ...restored("d", 20, ["a"]), lineage: "it's $HOME" };
+  const drill = { ...restored("d", 20, ["a"]), lineage: "drill" };
   const oldest = await bucket.save(drill, 20);
   const newest = await bucket.save(drill, 25);
   const own = await bucket.save(original, 30);
   const { verdict, warning } = await after(bucket, own);
   assert.equal(verdict, "Other");
-  assert(
-    String(warning).includes(`--key=${oldest.key} --lineage='it'\\''s $HOME'\` deletes`),
-    String(warning),
-  );
+  assert.match(String(warning), /That cluster's backups have the ID d\./);
+  assert.doesNotMatch(String(warning), /quoin backup delete/);
   for (const it of [oldest, newest]) await bucket.delete(it);
   assert.deepEqual(await after(bucket, own), { verdict: "Newest" });
 });
@@ -53,7 +51,7 @@ test("a refusal names the command that deletes the other cluster's oldest backup
 test("a save from a lagging member without a quorum warns that a restore takes another state", async () => {
   const bucket = new TestBucket();
   await bucket.save(original, 10);
-  await bucket.save(restored("b", 20, ["a"]), 20);
+  await bucket.save(restored("b", 20, ["a"], true), 20);
   const stale = await bucket.save(original, 30, { possiblyStale: true, revision: 11 });
   assert.match(String((await after(bucket, stale)).warning), /leave out .* has a quorum/);
 });
@@ -77,5 +75,5 @@ test("the backups of a guessed parent are named, and give no warning", async () 
   const moved = await bucket.save({ lineage: "q", ancestors: [etcd.lineage], origin }, 20);
   const { warning, remark } = await after(bucket, moved);
   assert.equal(warning, undefined);
-  assert(String(remark).includes(`--key=${etcd.key} --lineage=${etcd.lineage}\``), String(remark));
+  assert.match(String(remark), new RegExp(`--key=${etcd.key} .* the ID etcd\\.`));
 });

@@ -71,15 +71,14 @@ for (const commit of releases) {
     const assertLeft = async (...keys: string[]): Promise<void> =>
       assert.deepEqual((await backupsOf(site)).map(({ key }) => key).sort(), keys.sort());
 
-    // With IDs, each restore begins a line, and the last backup of a replaced line stays for a week.
-    const hasIds = releasesFrom("0.12").includes(commit);
-
     const first = await old.save("a", 9);
     await old.restores("a", `--key=${first}`);
     const last = await old.save("b", 9);
     await own.restores("b");
+    await own.save("b2", 1);
     const ours = await own.save("c", 1);
-    await assertLeft(...(hasIds ? [first] : []), last, ours);
+    // On the command line, all backups of a replaced cluster stay for a week.
+    await assertLeft(first, last, ours);
 
     if (commit !== latestRelease) return;
     await old.restores("c");

@@ -49,7 +49,7 @@ test("the first save of a clone says what a restore of its parent's name now doe
       .message;
   assert.match(await said("staging/etcd"), /refuses to choose/);
   assert.doesNotMatch(await said("staging/etcd"), /refuses to choose/);
-  assert.match(await said("default/etcd"), /a restore now takes its data/);
+  assert.match(await said("default/etcd"), /would now refuse to choose\. A restored copy/);
 });
 
 test("a recovery of an emptied cluster does not replace the data before it", async () => {
@@ -130,5 +130,7 @@ test("after a restore by etcdutl, retention goes on and a restore does not ask",
   const saved = await save(site, "--keep-last=1");
   const { manifest, warning } = await dryRun(site);
   assert.deepEqual([manifest?.key, warning], [saved.key, undefined]);
-  assert.deepEqual(await revisionsIn(site), [2, saved.revision]);
+  // On the command line, the replaced cluster keeps all its backups for a week.
+  assert.deepEqual(await revisionsIn(site), [1, 2, saved.revision]);
+  assert.equal((await reportOf(site, "save", "--keep-last=1")).pruned?.deleted, 1);
 });

@@ -151,7 +151,7 @@ test("a storage with several names needs --cluster", async () => {
   assert.match(stdout, /Choose one: --cluster=shop\/carts, --cluster=shop\/orders/);
 });
 
-test("a copy for practice deletes none of its source's backups, and a restore names the source", async () => {
+test("a copy for practice deletes none of its source's backups, and a restore refuses between them", async () => {
   await using site = await Site.start(quoin);
   await using clone = await Site.start(quoin);
   const source = await save(site, "--keep-last=1");
@@ -164,8 +164,11 @@ test("a copy for practice deletes none of its source's backups, and a restore na
     (await backupsOf(site)).map((it) => it.key),
     [source.key, copy.key],
   );
-  const { warning = "" } = await dryRun(site, `--lineage=${source.lineage}`);
-  assert.ok(warning.includes(`--key=${source.key}`), warning);
+  for (const flags of ["", `--lineage=${source.lineage}`]) {
+    const { message } = await dryRun(site, flags, 3);
+    assert.match(message, new RegExp(`--key=${source.key} .* --lineage=${copy.lineage} or `));
+  }
+  assert.equal((await dryRun(site, `--lineage=${copy.lineage}`)).manifest?.key, copy.key);
   assert.match((await reportOf(site, "save")).warning ?? "", /would now refuse/);
 });
 

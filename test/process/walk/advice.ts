@@ -58,27 +58,33 @@ function adviceIn(warning: string, world: World, jobs: Jobs, newest: Backup): Ad
     };
     return { kind: "copy with the listed labels", text: warning, follow };
   }
-  const commands = [
-    ...warning.matchAll(/`quoin backup ((delete|verify) (\S+) --key=([^\s`]+).*?)`/g),
-  ];
-  if (commands.length === 0) return undefined;
-  const storageOf = (uri = ""): Storage => (/copies\/?$/.test(uri) ? "copies" : "backups");
+  const [command, line, uri = ""] = /`quoin backup (verify (\S+) --key=.*?)`/.exec(warning) ?? [];
+  if (command !== undefined) {
+    const storage = /copies\/?$/.test(uri) ? "copies" : "backups";
+    const follow = async (): Promise<void> => {
+      await world.succeed(line!, "quoin");
+      await jobs.checkRestore(storage, newest);
+    };
+    return { kind: `verify ${storage}`, text: command, follow };
+  }
+  const [other, label, both] =
+    /That cluster's backups have the (?:ID|lineage) (\S+?)( in both storages)?\. /.exec(warning) ??
+    [];
+  if (other === undefined) return undefined;
+  const warned: Storage = warning.includes("about the second storage") ? "copies" : "backups";
+  const storages: Storage[] = both ? ["copies", "backups"] : [warned];
+  const named = world.storedIn(warned, nameOf(newest.flags)).find((it) => labelOf(it) === label);
+  assert.ok(named, `no backup has ${label}`);
   return {
-    kind: commands.map(([, , verb, uri]) => `${verb} ${storageOf(uri)}`).join(", "),
-    text: commands.map(([command]) => command).join(),
+    kind: storages.map((it) => `delete ${it}`).join(", "),
+    text: `${other}${named.key}`,
     follow: async () => {
-      for (const [, line, verb, uri, named] of commands) {
-        const storage = storageOf(uri);
-        if (verb === "delete") {
-          await deleteCluster(world, jobs, storage, world.backupWith(named), newest, line);
-        } else {
-          await world.succeed(line!, "quoin");
-          await jobs.checkRestore(storage, newest);
-        }
-      }
+      for (const storage of storages) await deleteCluster(world, jobs, storage, named, newest);
     },
   };
 }
+
+const labelOf = ({ manifest }: Backup): string => manifest.origin?.line?.id ?? manifest.lineage;
 
 /** Deletes `named`, and the backups that `quoin backup list` shows with the same ID, or else the same lineage. */
 async function deleteCluster(
@@ -87,9 +93,7 @@ async function deleteCluster(
   storage: Storage,
   named: Backup,
   newest: Backup,
-  line?: string,
 ): Promise<void> {
-  const labelOf = ({ manifest }: Backup): string => manifest.origin?.line?.id ?? manifest.lineage;
   const doomed = world
     .storedIn(storage, nameOf(named.flags))
     .filter((it) => labelOf(it) === labelOf(named));
@@ -115,6 +119,6 @@ async function deleteCluster(
       isForgotten ||
       backup.lookalikes.size > 0;
     assert.ok(passesForOther && backup !== newest, `the advice deletes its own ${backup.key}`);
-    await jobs.delete(storage, backup, backup === named ? line : undefined);
+    await jobs.delete(storage, backup);
   }
 }

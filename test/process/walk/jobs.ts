@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { JobReport, Manifest } from "../../../src/backup/index.ts";
 import { manifestKey } from "../../../src/backup/object-keys.ts";
 import { type Flags, nameOf, type SaveFlags } from "./flags.ts";
-import type { Model } from "./model.ts";
+import { isRefusedCopy, type Model } from "./model.ts";
 import {
   type Backup,
   backupOf,
@@ -114,10 +114,13 @@ export class Jobs {
       earlier?.flags === backup.flags &&
       follows(backup, earlier) &&
       !seemsToReturn(backup, earlier);
-    if (isNext) assert.ok(isSettled(report), `the cluster was not followed: ${report.message}`);
+    // On another machine, it is a copy until its original has been silent for a week.
+    const isFollowed =
+      isSettled(report) || (isRefusedCopy(report) && backup.machine !== earlier?.machine);
+    if (isNext) assert.ok(isFollowed, `the cluster was not followed: ${report.message}`);
     if (isNext && backup.past.length === 0) this.#world.count("restores that save follows");
     if (backup.isGuess && report.outlook === "Newest") {
-      assert.match(report.message, /`quoin backup delete /);
+      assert.match(report.message, /until you delete them/);
       this.#world.count("guessed parents");
     }
     this.#mustCopyFollow &&= isNext && backup.flags === this.#flags.nightly;
@@ -208,10 +211,9 @@ export class Jobs {
   }
 
   /** `line` is the command, if a warning has given it. */
-  async delete(storage: Storage, backup: Backup, line?: string): Promise<void> {
+  async delete(storage: Storage, backup: Backup): Promise<void> {
     const { key, lineage } = backup.manifest;
-    if (line !== undefined) await this.#world.succeed(line, "quoin");
-    else await this.#world.succeed(`delete ${storage} --key=${key} --lineage=${lineage}`);
+    await this.#world.succeed(`delete ${storage} --key=${key} --lineage=${lineage}`);
     this.#world.diary.push(`  delete ${storage} ${key}`);
     assert.ok(!this.#world.storedIn(storage).includes(backup));
     if (storage === "backups") this.#model?.forget(backup);

@@ -16,6 +16,10 @@ interface Life {
   readonly passesForRestored?: boolean;
 }
 
+/** Whether the report of a save or a restore is about a copy whose original may be alive. */
+export const isRefusedCopy = ({ message }: JobReport): boolean =>
+  message.includes("A restored copy has stored under this name");
+
 const lastOf = ({ backups }: Life): Backup => backups.at(-1)!;
 const rootOf = (birth: Birth): Birth => (birth.source ? rootOf(birth.source.birth) : birth);
 
@@ -45,9 +49,10 @@ export class Model {
     const isQuiet = this.#warns === false;
     this.#prune(left);
     const isRefused = restore.reason === "AmbiguousSource";
-    this.#checkChoice(restore, isRefused);
+    if (isRefusedCopy(restore)) this.#checkWait(restore);
+    else this.#checkChoice(restore, isRefused);
     assert.equal(/would now refuse/.test(save.warning ?? ""), isRefused, save.message);
-    if (isQuiet) assert.equal(save.warning, undefined);
+    if (isQuiet && !isRefusedCopy(restore)) assert.equal(save.warning, undefined);
     const isEmptied =
       backup.birth.source === undefined && !this.#lifeOf(backup).passesForRestored && this.#warns;
     if (isEmptied) assert.ok(save.warning, save.message);
@@ -76,6 +81,15 @@ export class Model {
     return [...new Set(this.#stored.map((it) => this.#lifeOf(it)))];
   }
 
+  /** The refusal offers an earlier life of another machine, and then the newest backup. */
+  #checkWait({ message }: JobReport): void {
+    const { key, life, machine } = this.#newest;
+    const [first, second] = [...message.matchAll(/--key=(\S+)/g)].map((it) => it[1]);
+    const original = this.#lives.find((it) => lastOf(it).key === first);
+    assert.ok(original && original !== life && second === key, message);
+    assert.notEqual(lastOf(original).machine, machine, message);
+  }
+
   #checkChoice({ message, manifest, warning }: JobReport, isRefused: boolean): void {
     const possible = this.#lives.filter((it) => this.#candidates.has(it));
     const sure = possible.filter((it) => this.#candidates.get(it));
@@ -101,7 +115,10 @@ export class Model {
     const lives = this.#lives;
     const others = lives.filter((it) => it !== life);
     if (others.every((it) => it === this.#replacedParentOf(life))) return false;
-    return others.some((it) => !lives.some(({ replaced }) => replaced.has(it))) || undefined;
+    // A parent on another machine gives a refusal at first, and later no warning.
+    const parent = life.birth.source && this.#lifeOf(life.birth.source);
+    const isUnreplaced = (it: Life): boolean => !lives.some(({ replaced }) => replaced.has(it));
+    return others.some((it) => it !== parent && isUnreplaced(it)) || undefined;
   }
 
   #add(backup: Backup): void {
@@ -181,6 +198,7 @@ export class Model {
     );
     const isLastThere = (it: Backup): boolean =>
       it === this.#lifeOf(it).backups.findLast((other) => other.machine === it.machine);
+    const isOfReplaced = (it: Backup): boolean => this.#lifeOf(it) !== life;
     const forks = this.#lives.filter((it) => it !== life && it.birth === life.birth);
     // Keys begin with their time.
     const isBeforeFork = (it: Backup): boolean =>
@@ -191,6 +209,7 @@ export class Model {
       ...own.filter(
         (it) => isLastThere(it) && day - Math.max(it.day, this.#firstDayOfWeek(it)) < graceDays,
       ),
+      ...own.filter((it) => isOfReplaced(it) && day - this.#firstDayOfWeek(it) < graceDays),
       ...own.filter(
         (it) => isBeforeFork(it) && this.#lifeOf(it) === life && it.machine !== machine,
       ),
@@ -212,11 +231,11 @@ export class Model {
     // A long pause may be a clock's jump, so only stored backups prove that the week is over.
     const provenDays =
       this.#stored.find((it) => this.#lifeOf(it) === life)!.day - life.backups[0]!.day;
+    const days = parent?.backups.map(({ day }) => day) ?? [];
+    const waitDays = Math.max(graceDays, ...days.map((it, at) => 2 * (it - (days[at - 1] ?? it))));
     const ruled = this.#stored
       .filter(
-        (it) =>
-          this.#lifeOf(it) === life ||
-          (this.#lifeOf(it) === parent && (it !== lastOf(parent) || provenDays > graceDays)),
+        (it) => this.#lifeOf(it) === life || (this.#lifeOf(it) === parent && provenDays > waitDays),
       )
       .filter((it) => it.machine === machine && it.machine === this.lastOfLife(it).machine);
     return ruled.filter((it) => !keptByDays(ruled).includes(it));

@@ -17,6 +17,7 @@ import {
 import { failureReport } from "../../../src/backup/report.ts";
 import type { RestoreMachine } from "../../../src/backup/restore/member.ts";
 import { restore } from "../../../src/backup/restore/restore.ts";
+import { siteOf } from "../../../src/backup/flags/recurring.ts";
 import { save } from "../../../src/backup/save/save.ts";
 import { standby } from "../../../src/backup/standby/standby.ts";
 import { handOver } from "../../../src/backup/switchover/hand-over.ts";
@@ -112,6 +113,7 @@ export class Program extends Actor {
         signal,
         nowMs: Date.now,
         version: "sim",
+        site: siteOf(env),
         steps: new Steps(logger, Date.now),
       });
     } catch (error) {

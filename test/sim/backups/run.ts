@@ -102,6 +102,7 @@ function faultsOf(stage: Stage, { byFault }: Transitions): () => Promise<void> {
         (random) => transitions.length > 0 && happen(random.pick(transitions)),
       ),
       repeat("probes", 6000, (random) => stage.restores.probe(random.pick(scene.lives).owner.name)),
+      repeat("sites", 200_000, () => swarm.hasSites && stage.site.changeSite()),
       repeat("idling", 150_000, (random) => {
         stage.site.cluster.idleUntilMs = Math.min(endMs, world.nowMs + random.below(60_000));
       }),

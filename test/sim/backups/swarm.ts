@@ -10,7 +10,15 @@ export const faultKinds = [
 export type FaultKind = (typeof faultKinds)[number];
 
 /** A seed can name these beside its faults. */
-export const families = ["switchovers", "pairs", "defaults", "plain", "upgrades", "weeks"] as const;
+export const families = [
+  "switchovers",
+  "pairs",
+  "defaults",
+  "plain",
+  "upgrades",
+  "weeks",
+  "sites",
+] as const;
 
 const ofArchives: readonly FaultKind[] = ["lost-holds", "two-archivers", "keys", "promotions"];
 
@@ -51,6 +59,8 @@ export interface Swarm {
   readonly refreshPercent: number;
   /** Programs get no lineage, no ancestors and no schedule. */
   readonly hasDefaults: boolean;
+  /** The programs run in Kubernetes clusters, in which one name always has one address. */
+  readonly hasSites: boolean;
   /** Otherwise there are only scheduled backups. */
   readonly isArchived: boolean;
   /** Until then, the members are of a release without IDs. */
@@ -60,7 +70,7 @@ export interface Swarm {
 /** A search gives some of its seeds the families that change the set-up. */
 export function freshSeed(prefix: string, number: number): string {
   const random = new SimRandom(`backups/${number}/families`);
-  const percents = { "defaults/": 40, "plain/": 25, "upgrades/": 20, "weeks/": 25 };
+  const percents = { "defaults/": 40, "plain/": 25, "upgrades/": 20, "weeks/": 25, "sites/": 35 };
   const drawn = Object.entries(percents).flatMap(([family, percent]) =>
     random.chance(percent) && !prefix.includes(family) ? family : [],
   );
@@ -108,6 +118,7 @@ export function drawSwarm(seed: string, without: readonly string[]): Swarm {
     refreshPercent: 0,
     isArchived,
     hasDefaults: isOf("defaults") && !isPair,
+    hasSites: isOf("sites"),
     upgradeMs: isOf("upgrades") && !isPair ? random.pick([45_000, 100_000, 86_400_000]) : 0,
   };
   return isOf("weeks") && !hasSwitchovers ? overWeeks(swarm, random) : swarm;

@@ -19,6 +19,7 @@ import {
   mayHaveSuccessor,
   shownLives,
 } from "./lines.ts";
+import { mayWaitForOriginal, refusesCopy } from "./copies.ts";
 import { isRevisionClaimed } from "./results.ts";
 
 export function checkRefusal(scene: Scene, attempt: Attempt): void {
@@ -143,6 +144,7 @@ function mayBeAmbiguous(scene: Scene, attempt: Attempt): boolean {
   const { clocks, ledger } = scene;
   const lives = shownLives(scene, name, startMs);
   if (target.kind === "key" || (target.kind === "newest" && target.history)) return false;
+  if (refusesCopy(attempt)) return mayWaitForOriginal(scene, attempt);
   if (target.kind === "newest" && hasUnrelated(scene, name, startMs)) return true;
   if (hasReturned(scene, attempt) || hasSplitLog(scene, attempt)) return true;
   if (hasBackdatedLine(scene, attempt)) return true;

@@ -18,6 +18,7 @@ import {
   surelyDivergedByBackups,
   sureSuccessor,
 } from "./lines.ts";
+import { passedOriginal } from "./copies.ts";
 import { passedRival } from "./rivals.ts";
 
 /** A sentence about what is wrong. */
@@ -173,6 +174,8 @@ function wrongForNewest(
     surelyDiverged(scene, given, startMs) ?? surelyDivergedByBackups(scene, given, startMs);
   if (diverged !== undefined && scene.livesOf(name).at(-1) === given)
     return `chose ${given}, although ${diverged} has diverged from it`;
+  const original = passedOriginal(scene, attempt, given);
+  if (original !== undefined) return `took the copy ${given}, although ${original} may be alive`;
   // A lookup that cannot list the other names only warns.
   const successor = program.storageFaultMs === 0 && sureSuccessor(scene, given, startMs);
   if (successor) return `gave ${given}, although ${successor} has taken over from it`;

@@ -5,6 +5,7 @@ import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import { dayMs } from "../swarm.ts";
 import { timeText } from "../world.ts";
+import { isSparedFrom, longestWaitMs } from "./copies.ts";
 import { isListed, type StoredBackup, type StoredRecord, type StoredSegment } from "./ledger.ts";
 import { haveIds } from "./lines.ts";
 
@@ -42,11 +43,11 @@ function standsFor(scene: Scene, life: Life, other: Life): boolean {
 
 /** The lives that this one may have replaced, or that it may pass for. */
 function predecessorsOf(scene: Scene, life: Life): Life[] {
-  const { birth, parent, endpoints } = life;
+  const { birth, parent, address } = life;
   if (parent === undefined) return [];
   if (birth === "rollback") return hasSurelyForked(scene, life) ? [] : [parent];
   const isReplaced = (candidate: Life): boolean =>
-    candidate.endpoints === endpoints
+    candidate.address === address
       ? candidate.isRelatedTo(life) || !scene.swarm.hasDefaults
       : scene.ledger.handedOver.has(candidate);
   return scene.lives.slice(0, life.id).filter(isReplaced);
@@ -76,6 +77,7 @@ function checkOwner(scene: Scene, backup: StoredBackup, by: Program): void {
     );
   if (own.length === 0 || own.includes(life)) return;
   if (!own.some((it) => standsFor(scene, it, life))) fail("a backup of");
+  if (isSparedFrom(scene, backup, own)) fail("in its first week of silence, a backup of");
   // A data directory whose rollback was not detected shares a line with its parent.
   const isShared = lives.some((it) => it.birth === "rollback" && [it, it.parent].includes(life));
   const isLast = !ledger.backups.some((it) => it.life === life && it.goneMs === undefined);
@@ -150,10 +152,14 @@ export function checkDeletion(scene: Scene, backup: StoredBackup, by: Program): 
       other.image.takenMs >= takenMs - clocks.toleranceMs,
   );
   // A jump passes for the longest pause among the backups that are left, and a minute is always ordinary.
-  // The last one of a replaced life stands outside the rules, so it shortens no pause.
+  // The spared ones of another life or site stand outside the rules, so they shorten no pause.
   const left = ledger.intactBackups(backup.name, world.nowMs);
   const isSpared = (it: StoredBackup): boolean =>
-    it.life.endMs < world.nowMs && it === left.findLast(({ life }) => life === it.life);
+    (it.life.endMs < world.nowMs && it === left.findLast(({ life }) => life === it.life)) ||
+    it.life.sites.size > 1 ||
+    livesOfProgram(scene, backup.name, by).some(
+      (own) => own !== it.life && !own.sharesSiteWith(it.life),
+    );
   const times = left.filter((it) => !isSpared(it)).map(({ image }) => image.takenMs);
   const sorted = [...times, takenMs].sort((a, b) => a - b);
   const pauses = sorted.map((ms, at) => ms - (sorted[at - 1] ?? ms));
@@ -173,6 +179,8 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   const { world, ledger, lives, swarm, clocks } = scene;
   // What a wrong clock has dated ahead may stay until that time has passed.
   if (clocks.faults.some(({ isBlind, errorMs }) => isBlind && errorMs > 0)) return;
+  // What it has stored in an earlier site stays for a week, and this ending is shorter.
+  if (life.sites.size > 1) return;
   const left = ledger.backups.filter((it) => it.life === life && it.manifest && !it.goneMs);
   const keptMs = Math.max(swarm.maxAgeMs, newestKept(swarm) * swarm.saveEveryMs, swarm.windowMs);
   const limitMs = world.nowMs - Math.max(calmMs, 2 * keptMs);
@@ -205,7 +213,14 @@ export function checkBound(scene: Scene, life: Life, calmMs: number): void {
   // it passes to the schedule of that base. A save keeps that for a day, which is longer than this story.
   const isOwned = (history: string): boolean =>
     !ledger.records.some(({ key, harmedMs }) => harmedMs && key.includes(history));
+  // The oldest backup stays while it alone shows that an earlier cluster's log has grown beside this one.
+  const isEvidence = (backup: StoredBackup): boolean =>
+    backup === left[0] &&
+    ledger.segments.some(
+      (it) => it.life !== life && it.name === backup.name && it.storedMs > backup.by.startMs,
+    );
   const old = intact
+    .filter((it) => !isEvidence(it))
     .filter(({ manifest }) => manifest?.archive?.histories.every(isOwned) ?? true)
     .filter((it) => it.storedMs > forkMs && it.storedMs < limitMs && !last.includes(it))
     .find((it) => isDated(it) && !isOfParent(it));
@@ -281,15 +296,24 @@ function outdatedObject(scene: Scene, life: Life, calmMs: number) {
     swarm.saveEveryMs === 0 && ledger.backups.some((it) => isSaved(it) && chain.includes(it.life));
   const weeklyStepMs = swarm.keepWeekly > 0 ? weekMs : 0;
   const stepMs = hasStoppedSaving ? Number.POSITIVE_INFINITY : weeklyStepMs;
-  const inGrace = chain.filter((it) => it !== life && it.endMs > calmMs - stepMs);
+  const inGrace = chain.filter(
+    (it) => it !== life && it.endMs + longestWaitMs(scene, it) - weekMs > calmMs - stepMs,
+  );
+  // A life that may be a copy's original is spared whole. After a week of its own, so is what it has replaced.
+  const originals = inGrace.filter((it) => !it.sharesSiteWith(life));
+  const isSpared = ({ life: owner }: StoredBackup | StoredSegment): boolean =>
+    originals.some((it) => it === owner || (it.id > owner.id && it.endMs - it.startMs >= weekMs));
   const keptMs = Math.max(swarm.maxAgeMs, swarm.isArchived ? swarm.windowMs : 0);
   const limitMs = world.nowMs - 2 * keptMs - 2 * dayMs;
   const isOld = (object: StoredBackup | StoredSegment): boolean =>
-    chain.includes(object.life) && object.goneMs === undefined && object.storedMs < limitMs;
+    chain.includes(object.life) &&
+    !isSpared(object) &&
+    object.goneMs === undefined &&
+    object.storedMs < limitMs;
   // The rules keep their backups beside the last one of each life whose week has not ended.
   const last = ledger
     .intactBackups(life.owner.name, world.nowMs)
-    .filter((it) => chain.includes(it.life) && isScheduled(it))
+    .filter((it) => chain.includes(it.life) && isScheduled(it) && !isSpared(it))
     .slice(-(newestKept(swarm) + inGrace.length));
   const isKept = (backup: StoredBackup): boolean =>
     last.includes(backup) ||

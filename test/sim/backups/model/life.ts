@@ -89,6 +89,12 @@ export class Life {
   identities: { readonly index: number; readonly record: quoinpb.Identity | undefined }[] = [];
   /** The endpoints of its members. */
   endpoints: readonly string[] = [];
+  /** The host that its members advertise. Clusters in two Kubernetes can have the same one. */
+  address = "";
+  /** The sites that its programs have had. Empty on the command line. */
+  readonly sites = new Set<string>();
+  /** Whether it was a standby. */
+  isPromoted = false;
 
   constructor(id: number, owner: Owner, birth: Birth, parent: Life | undefined, startMs: number) {
     this.id = id;
@@ -115,6 +121,11 @@ export class Life {
   /** Whether it began on a copied disk, beside its original. */
   get isCopy(): boolean {
     return this.birth === "rollback" && this.endpoints !== this.parent?.endpoints;
+  }
+
+  /** Whether both have only ever run in the same site. */
+  sharesSiteWith(other: Life): boolean {
+    return this.sites.size > 0 && this.sites.union(other.sites).size === 1;
   }
 
   at(revision: number): State | undefined {

@@ -215,12 +215,12 @@ export class MemberRun extends Actor {
   }
 
   memberList(): object {
-    const { members } = this.#cluster;
+    const { members, life } = this.#cluster;
     return {
-      members: members.map(({ id, endpoint }) => ({
+      members: members.map(({ id, endpoint }, at) => ({
         id,
         name: endpoint,
-        clientURLs: [endpoint],
+        clientURLs: [`http://${life.address}-${at}`],
         peerURLs: [`${endpoint}:2380`],
       })),
     };

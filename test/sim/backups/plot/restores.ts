@@ -18,6 +18,8 @@ export interface RestoreWish {
   readonly keys?: readonly number[];
   /** Which of three members it makes. By default, the cluster begins with one. */
   readonly member?: number;
+  /** By default, its Jobs run in the application's Kubernetes. */
+  readonly site?: string | undefined;
 }
 
 /** The flags of a new member. */
@@ -64,16 +66,19 @@ export class Restores {
   readonly #scene: Scene;
   readonly #keys: Keys;
   readonly #random: SimRandom;
+  readonly #siteOfJobs: () => string | undefined;
 
-  constructor(scene: Scene, keys: Keys) {
+  constructor(scene: Scene, keys: Keys, siteOfJobs: () => string | undefined) {
+    this.#siteOfJobs = siteOfJobs;
     this.#scene = scene;
     this.#keys = keys;
     this.#random = scene.world.random.fork("restores");
   }
 
   /** Resolves to undefined if a Job was killed. */
-  async run(wish: RestoreWish): Promise<Attempt | undefined> {
+  async run(given: RestoreWish): Promise<Attempt | undefined> {
     const scene = this.#scene;
+    const wish = { site: this.#siteOfJobs(), ...given };
     const { name, target, bump = 1_000_000_000, keys = [...this.#keys.all], member } = wish;
     const startMs = scene.world.nowMs;
     const dataDir = `/restores/${scene.unique()}`;
@@ -108,12 +113,13 @@ export class Restores {
     name: "newest" | "restore",
     source: readonly string[],
     others: readonly string[],
-    { keys = this.#keys.all, bump }: RestoreWish,
+    { keys = this.#keys.all, bump, site }: RestoreWish,
   ): Promise<Pick<Attempt, "program" | "report"> | undefined> {
     const scene = this.#scene;
     const args = [name, ...source, ...others];
-    const program = new Program(scene, { name, clock: scene.clocks.of("job"), args });
-    scene.world.note(program.name, `${source.join(" ")} ${JSON.stringify({ keys, bump })}`);
+    const env = { BACKUP_SITE: site };
+    const program = new Program(scene, { name, clock: scene.clocks.of("job"), args, env });
+    scene.world.note(program.name, `${source.join(" ")} ${JSON.stringify({ keys, bump, site })}`);
     this.running.add(program);
     const report = await program.ended;
     this.running.delete(program);

@@ -19,7 +19,12 @@ export interface Copy extends Pick<Life, "log" | "states" | "identities"> {
 /** What a new life begins with. */
 export type Seed =
   | { readonly birth: "empty" }
-  | { readonly birth: "restore"; readonly restored: Restored; readonly isOfArchive: boolean }
+  | {
+      readonly birth: "restore";
+      readonly restored: Restored;
+      readonly isOfArchive: boolean;
+      readonly isPromoted?: boolean;
+    }
   | { readonly birth: "recovery" | "rollback"; readonly copy: Copy };
 
 export class Site {
@@ -32,15 +37,21 @@ export class Site {
   isClosed = false;
   /** Nothing is started until then. */
   pausedUntilMs = 0;
+  /** The site, as `$BACKUP_SITE` has it. Undefined on the command line. */
+  kubernetes: string | undefined;
+  readonly #address: string;
   readonly #scene: Scene;
   readonly #keys: Keys;
   readonly #endpoints: readonly string[];
 
-  constructor(scene: Scene, keys: Keys, owner: Owner, seed: Seed) {
+  constructor(scene: Scene, keys: Keys, owner: Owner, seed: Seed, kubernetes?: string) {
     this.#scene = scene;
     this.#keys = keys;
     this.owner = owner;
     const host = `site${scene.unique()}`;
+    const { hasSites } = scene.swarm;
+    this.kubernetes = hasSites ? (kubernetes ?? `kubernetes-of-${host}`) : undefined;
+    this.#address = hasSites ? owner.name.replace("/", ".") : host;
     this.#endpoints = Array.from(
       { length: scene.swarm.members },
       (_, at) => `http://${host}-${at}`,
@@ -85,6 +96,15 @@ export class Site {
   replace(seed: Seed, clusterId = this.cluster.id): void {
     this.cluster.destroy();
     this.cluster = this.#begin(seed, clusterId);
+  }
+
+  /** The CA of its Kubernetes is rotated, so the operator starts the archiver anew with another site. */
+  changeSite(): void {
+    this.kubernetes = `kubernetes-${this.#scene.unique()}`;
+    this.life.sites.add(this.kubernetes);
+    this.#scene.world.note("plot", `${this.life} is now in ${this.kubernetes}`);
+    this.#scene.world.count("change of site");
+    for (const archiver of this.archivers) archiver?.terminate();
   }
 
   /** Ends everything for good, with a signal or as in a disaster. */
@@ -134,8 +154,11 @@ export class Site {
     return job;
   }
 
-  get #env(): Record<string, string> {
-    return this.#scene.swarm.hasDefaults ? {} : { BACKUP_ANCESTORS: this.owner.ancestors.join() };
+  get #env(): Record<string, string | undefined> {
+    return {
+      BACKUP_SITE: this.kubernetes,
+      ...(!this.#scene.swarm.hasDefaults && { BACKUP_ANCESTORS: this.owner.ancestors.join() }),
+    };
   }
 
   #flags(key: number | undefined): string[] {
@@ -178,8 +201,10 @@ export class Site {
       const { hash, revision } = first;
       life.states = [{ hash, revision, life, index: 0, atMs: world.nowMs }];
       life.endpoints = this.#endpoints;
+      life.address = this.#address;
+      if (this.kubernetes !== undefined) life.sites.add(this.kubernetes);
       lives.push(life);
-      const whose = `${this.owner.name} at ${this.#endpoints[0]}, lineage ${this.owner.lineage} [${this.owner.ancestors}]`;
+      const whose = `${this.owner.name} at ${this.#endpoints[0]} in ${this.kubernetes}, lineage ${this.owner.lineage} [${this.owner.ancestors}]`;
       world.note("plot", `${life} of ${whose}: ${birth} from ${parent} at revision ${revision}`);
       world.count(`life: ${birth}`);
       return life;
@@ -202,6 +227,7 @@ export class Site {
         revision: revision + bump,
       });
       life.isOfArchive = seed.isOfArchive;
+      life.isPromoted = seed.isPromoted ?? false;
       if (scene.hasIds) life.identities = [{ index: 0, record: childOf(identity, revision) }];
       return start(life, () => ({ past }));
     }

@@ -24,7 +24,7 @@ export class Stage {
   constructor(scene: Scene) {
     this.scene = scene;
     this.keys = new Keys(scene);
-    this.restores = new Restores(scene, this.keys);
+    this.restores = new Restores(scene, this.keys, () => this.site.kubernetes);
     this.site = this.open(this.newOwner("shop/orders"), { birth: "empty" });
     if (scene.swarm.hasStandby) this.renewStandby();
   }
@@ -40,8 +40,9 @@ export class Stage {
     return [...this.sites.flatMap(({ programs }) => programs), ...others];
   }
 
-  open(owner: Owner, seed: Seed): Site {
-    const site = new Site(this.scene, this.keys, owner, seed);
+  /** In a story with sites, it runs in a new Kubernetes unless one is given. */
+  open(owner: Owner, seed: Seed, kubernetes?: string): Site {
+    const site = new Site(this.scene, this.keys, owner, seed, kubernetes);
     this.#sites.push(site);
     return site;
   }

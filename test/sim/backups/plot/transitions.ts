@@ -1,15 +1,18 @@
 // The transitions in a cluster's story: restores, recoveries, rollbacks, twins and promotions.
 
 import type { SimRandom } from "../../random.ts";
-import type { Attempt } from "../checks/attempt.ts";
+import type { Attempt, Target } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
+import { refusesCopy } from "../checks/copies.ts";
 import type { FaultKind } from "../swarm.ts";
 import type { Seed } from "./site.ts";
 import type { Stage } from "./stage.ts";
 
 export function seedOf(attempt: Attempt | undefined): Seed | undefined {
   const restored = attempt?.restored;
-  return restored && { birth: "restore", restored, isOfArchive: "reached" in attempt.report };
+  if (restored === undefined || attempt === undefined) return undefined;
+  const isPromoted = attempt.program.command.args[0] === "standby";
+  return { birth: "restore", restored, isOfArchive: "reached" in attempt.report, isPromoted };
 }
 
 export const otherName = (name: string): string =>
@@ -123,15 +126,28 @@ export class Transitions {
     await this.#sleep(0, 10_000);
     const { name } = owner;
     const byHand = this.#byEtcdutl(name);
-    const attempt = byHand
-      ? undefined
-      : await stage.restores.run({ name, target: { kind: "newest" } });
+    const isMoved = stage.scene.swarm.hasSites && random.chance(50);
+    const site = isMoved ? `kubernetes-${stage.scene.unique()}` : stage.site.kubernetes;
+    const attempt = byHand ? undefined : await this.#restoreNewest(name, site);
     const seed = byHand ?? seedOf(attempt);
     const newName = name === "dr/orders" && random.chance(60) ? "shop/orders" : name;
     const isByHand = newName === name && random.chance(30);
     const next = isByHand ? owner : stage.newOwner(newName, attempt);
-    stage.site = stage.open(next, seed ?? { birth: "empty" });
+    stage.site = stage.open(next, seed ?? { birth: "empty" }, site);
     if (newName !== name && stage.standby) stage.renewStandby();
+  }
+
+  /** If the restore refuses a copy, the user chooses that by the flag which the message offers last. */
+  async #restoreNewest(name: string, site: string | undefined): Promise<Attempt | undefined> {
+    const { restores, scene } = this.#stage;
+    const attempt = await restores.run({ name, target: { kind: "newest" }, site });
+    if (attempt === undefined || !refusesCopy(attempt)) return attempt;
+    const [, flag, value = ""] = /.*--(key|history)=(\S+)/s.exec(attempt.report.message) ?? [];
+    const backup = scene.ledger.backups.find(({ key }) => key === value);
+    const target: Target | undefined =
+      flag === "history" ? { kind: "newest", history: value } : backup && { kind: "key", backup };
+    if (target === undefined) scene.world.fail("a refusal offers a choice", attempt.report.message);
+    return target && (await restores.run({ name, target, site }));
   }
 
   async #goBack(birth: "recovery" | "rollback", ms: number): Promise<void> {
