@@ -71,6 +71,7 @@ import {
   type StatefulSet,
   type V1PodSpec,
 } from "../../src/operator/types/index.ts";
+import { Surveys } from "./first-start/surveys.ts";
 import { Issuer } from "./tls/issuers.ts";
 
 export interface VolumeState {
@@ -190,6 +191,7 @@ export class World {
     string,
     { uid: string; state: "running" | "complete" | "failed" }
   >();
+  readonly surveys = new Surveys();
   readonly secrets = new Map<string, Secret>();
   /** cert-manager's Certificates. */
   readonly certificates = new Map<string, KubeObject>();
@@ -411,6 +413,7 @@ export class World {
           peerUrlScheme: peerUrlSchemeOf(v),
         })),
       ...this.#observeRequests(),
+      surveyJobs: this.surveys.observe(this.nowMs),
       seedDenied: transition && this.runs(transition.seed) ? this.seedDenied : undefined,
       seedAccess: transition && this.runs(transition.seed) ? this.seedAccess : undefined,
       keptLostVolumes: kept.length - keptSickVolumes,
@@ -756,6 +759,7 @@ export class World {
   }
 
   #create(object: KubeObject): void {
+    if (this.surveys.create(object)) return;
     const member = object.metadata.labels?.[labelMember] ?? "";
     if (object.kind === "PersistentVolumeClaim") {
       if (this.volumes.has(member)) throw new Refused("exists");
@@ -834,6 +838,7 @@ export class World {
   }
 
   #delete(target: string, uid: string, resourceVersion?: string): void {
+    if (this.surveys.delete(uid)) return;
     const maps: Record<string, Map<string, { uid: string }>> = {
       Job: this.jobs,
       StatefulSet: this.sets,
@@ -888,6 +893,7 @@ export class World {
   /** Runs everything except the operator once: pods stop, appear and start, and Jobs run. */
   tick(): void {
     if (this.frozen) return;
+    this.surveys.tick(this.nowMs);
     for (const [name, pod] of this.pods) {
       if (pod.deleting && pod.unreachable === undefined && !this.hangs(name))
         this.pods.delete(name);

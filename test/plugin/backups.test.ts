@@ -6,7 +6,7 @@ import { parseOptions } from "../../rigs/storage/backup-options.ts";
 import { formatListing, type JobReport, type ListedBackup } from "../../src/backup/index.ts";
 import { createClock } from "../../src/io/index.ts";
 import { storageUri } from "../../src/operator/cluster/objects/index.ts";
-import { restoreFlags } from "../../src/operator/cluster/plan/empty-start/problem.ts";
+import { restoreFlags } from "../../src/operator/cluster/plan/first-start/earlier-data.ts";
 import { type KubeApi, KubeError, type Resource } from "../../src/operator/runtime/index.ts";
 import type {
   EtcdBackup,
@@ -378,13 +378,13 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
       uri: storageUri(storage, "old/orders"),
       storage,
       cluster: "old/orders",
-      settings,
+      ...settings,
     };
     for (const [choice, source] of [
       [{ key }, { location: { ...storage, key } }],
       [{ history: "h" }, { location: { ...storage, cluster: "old/orders" }, history: "h" }],
     ]) {
-      const flags = restoreFlags(target, folder, { ...choice, revision: 7, time: "" });
+      const flags = restoreFlags(target, folder, { ...choice });
       const { request } = await quoin(`restore orders ${flags.join(" ")}`, { objects });
       assert.deepEqual(request?.spec, {
         mode: "InPlace",

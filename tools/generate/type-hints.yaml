@@ -11,13 +11,13 @@
 
 imports:
   "@kubernetes/client-node": [V1EnvFromSource, V1PodSecurityContext, V1SecurityContext, V1Volume, V1VolumeMount]
-  src/backup/index.ts: [ArchivePoint, BackupDestination, BackupSizes, Lock, PassedVerification, ReachedPoint]
+  src/backup/index.ts: [ArchivePoint, BackupDestination, BackupSizes, DataMark, Lock, PassedVerification, ReachedPoint, StoredHead]
   src/operator/runtime/objects.ts: [V1Affinity, V1Container, V1EnvVar, V1ResourceRequirements, V1Toleration, V1TopologySpreadConstraint]
   src/operator/types/conditions/conditions.ts: [Condition]
   src/operator/types/conditions/problems.ts: [ClusterProblem]
   src/operator/types/conditions/reasons.ts: [Reason]
   src/operator/types/spec-parts.ts: [BackupOptions]
-  src/operator/types/status-parts.ts: [ArchiveStatus, ClusterStandby, LatchedRestore, RestoreLocation, TlsSetting, TlsSource, TlsStage]
+  src/operator/types/status-parts.ts: [ArchiveStatus, ClusterStandby, EarlierSearch, LatchedRestore, RestoreLocation, TlsSetting, TlsSource, TlsStage]
 
 fields:
   # Kubernetes' own types. The schemas have only the fields that a rule checks.
@@ -115,11 +115,14 @@ fields:
   status.clusterID: {note: Latched when the cluster first answers. After that the cluster is never bootstrapped again.}
   status.seed: {note: Latched before anything is made.}
   status.startedEmpty: {note: "It is a digest, so that the operator notices a changed source and searches again."}
-  status.emptyStart: {name: EmptyStart, note: "`time` and `lookedIn` are absent if an older operator or CRD saw the start."}
-  emptyStart.searches: {name: EarlierSearch, required: [uri, time, digest, result]}
-  searches.digest: {note: "It is a digest of the Job's spec, which has the image and the storage's settings."}
-  searches.result: {enum: [Nothing, Found, Failed, ImageTooOld]}
-  searches.earlier: {required: [revision, time], note: A failed search keeps what the search before it has found.}
+  emptyStart.searches: {type: EarlierSearch}
+  status.firstStart: {name: FirstStart}
+  firstStart.data: {required: [uri]}
+  data.site: {enum: [Silent, Lost, Unknown]}
+  data.mark: {type: DataMark}
+  guard.surveys: {name: Survey, required: [uri, time, job, digest]}
+  surveys.heads: {type: StoredHead, note: A failed survey keeps what the one before it has found.}
+  guard.lookedUpFor: {type: StoredHead}
   status.role: {enum: [Primary, Standby, Closed, Superseded]}
   status.role, status.backups: {note: Only for a column of `kubectl get`.}
   status.settledConsents: {note: The newest first. Absent until spec.pair was first seen.}

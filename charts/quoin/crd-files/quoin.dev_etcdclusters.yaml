@@ -2136,30 +2136,65 @@ spec:
                 bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
                 emptyStart:
-                  description: Set if the cluster found no data and started empty, until it is restored from another cluster's backup.
+                  description: Set by earlier operators after an empty start. This one converts it to firstStart.
                   type: object
                   properties:
-                    time: {type: string, description: "When it started. Absent if an older operator started it, and EarlierDataFound is then only a Warning."}
-                    lookedIn: {type: string, description: The storage location that had nothing.}
+                    time: {type: string}
+                    lookedIn: {type: string}
                     searches:
-                      description: The searches for earlier data in the other folders that the source and the schedules name.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                firstStart:
+                  description: What the cluster first started with. Absent for a standby, an import and adopted volumes.
+                  type: object
+                  properties:
+                    time: {type: string, description: "When it started. Absent if an older operator did not record that, and EarlierDataFound is then only a Warning."}
+                    data:
+                      description: The restored data. Absent if the cluster started empty.
+                      type: object
+                      properties:
+                        uri: {type: string, description: "The backup, or the base of the replayed log."}
+                        revision: {type: integer, format: int64, description: "Its last revision, before the bump. Absent for a file without a manifest."}
+                        time: {type: string, description: The time of that state.}
+                        site:
+                          description: >-
+                            Silent or Lost if another Kubernetes wrote it: that site's log had stopped growing, or a user has consented.
+                            Unknown if the data does not record its site. Absent for this site's data, and for that of another name.
+                          type: string
+                        mark: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Whose data it is.}
+                    settled:
+                      description: The last 32 folders that have no earlier data, or whose data was given up. They are not read again.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
+                    replaced: {type: boolean, description: "A restore in place has brought another cluster's data since."}
+                guard:
+                  description: What the search for earlier data of this name has found. Absent once every folder is settled.
+                  type: object
+                  properties:
+                    surveys:
+                      description: The last result for each folder.
                       type: array
                       x-kubernetes-list-type: atomic
                       items:
                         type: object
                         properties:
-                          uri: {type: string, description: The storage location.}
-                          time: {type: string, description: When the search ended.}
+                          uri: {type: string, description: The folder.}
+                          time: {type: string, description: When its Job ended.}
+                          job: {type: string, description: The UID of its Job.}
                           digest: {type: string, description: Identifies the settings of its Job.}
-                          result: {type: string, description: "Nothing, Found, Failed or ImageTooOld."}
-                          earlier:
-                            description: The data that was found.
-                            type: object
-                            properties:
-                              history: {type: string, description: The archived history that has it.}
-                              key: {type: string, description: The backup that has it.}
-                              revision: {type: integer, format: int64, description: Its last revision.}
-                              time: {type: string, description: The time of that state.}
+                          problem: {type: string, description: Why the folder could not be read.}
+                          heads:
+                            description: The stored states that no other has superseded.
+                            type: array
+                            x-kubernetes-list-type: atomic
+                            items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    lookedUpFor:
+                      description: The later states for which the lookup was last repeated.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
                 backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
                 settledConsents:
@@ -2548,6 +2583,7 @@ spec:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
+                    site: {type: string, description: "The Kubernetes that wrote the backup, if the lookup of a new cluster has found it."}
                     sizes:
                       description: The sizes of the backup, if they were known before the restore.
                       type: object

@@ -73,3 +73,9 @@ export interface ArchiveStatus extends Omit<ArchiverStatus, "state" | "problem" 
   /** The age of `completeTime`. It is absent while the cluster is hibernated. */
   readonly lagSeconds?: number;
 }
+
+/** A search for earlier data, as an operator before 0.17 has stored it in status.emptyStart. */
+export interface EarlierSearch {
+  readonly uri: string;
+  readonly result: string;
+}

@@ -16,6 +16,7 @@ import type { Side } from "../pair/bucket.ts";
 import { restoreInPlace } from "../pair/disasters.ts";
 import type { Pair } from "../pair/pair.ts";
 import type { PairSite } from "../pair/pair-site.ts";
+import { merged } from "./merge-patch.ts";
 
 export interface Offer {
   readonly site: PairSite;
@@ -23,17 +24,6 @@ export interface Offer {
 }
 
 const newestVersion = "3.0.0";
-
-/** As a merge patch does. */
-function merged(target: unknown, patch: unknown): unknown {
-  if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
-  const fields: Record<string, unknown> = { ...(target as object) };
-  for (const [name, value] of Object.entries(patch)) {
-    if (value === null) delete fields[name];
-    else fields[name] = merged(fields[name], value);
-  }
-  return fields;
-}
 
 export class User {
   readonly #pair: Pair;

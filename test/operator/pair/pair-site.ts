@@ -254,6 +254,7 @@ export class PairSite extends Site {
   }
 
   override act(step: Step, version?: string): void {
+    if (step.kind === "create" && this.surveys.create(step.object)) return;
     const deleted = storageJobs.find(
       (field) => step.kind === "delete" && step.uid === this[field]?.uid,
     );

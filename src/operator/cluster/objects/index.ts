@@ -17,6 +17,7 @@ export * from "./jobs/look-up-job.ts";
 export * from "./jobs/room-job.ts";
 export * from "./jobs/secret-versions.ts";
 export * from "./jobs/seed-job.ts";
+export * from "./jobs/survey-job.ts";
 export * from "./last-backup.ts";
 export * from "./member.ts";
 export * from "./memory.ts";

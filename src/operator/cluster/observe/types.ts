@@ -393,8 +393,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly lookUpJob?: ObservedStandaloneJob | undefined;
   /** Claims the right to serve (the epoch) for this side of a pair. */
   readonly claimJob?: ObservedStandaloneJob | undefined;
-  /** Searches other storages for earlier data, after the cluster has started empty. */
-  readonly earlierJob?: ObservedStandaloneJob | undefined;
+  /** Each reads one folder for the guard. */
+  readonly surveyJobs?: readonly ObservedStandaloneJob[];
   /** All schedules of the cluster, by name. */
   readonly schedules?: readonly EtcdBackupSchedule[];
   /** For status.afterLoss: the Secrets that the manifests name. They may be five minutes old. */

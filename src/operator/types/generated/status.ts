@@ -5,9 +5,11 @@ import type {
   ArchivePoint,
   BackupDestination,
   BackupSizes,
+  DataMark,
   Lock,
   PassedVerification,
   ReachedPoint,
+  StoredHead,
 } from "../../../backup/index.ts";
 import type { Condition } from "../conditions/conditions.ts";
 import type { ClusterProblem } from "../conditions/problems.ts";
@@ -16,6 +18,7 @@ import type { BackupOptions } from "../spec-parts.ts";
 import type {
   ArchiveStatus,
   ClusterStandby,
+  EarlierSearch,
   LatchedRestore,
   RestoreLocation,
   TlsSetting,
@@ -249,46 +252,56 @@ export interface ClusterGrant {
   readonly value: string;
 }
 
-/** The searches for earlier data in the other folders that the source and the schedules name. */
-export interface EarlierSearch {
-  /** The storage location. */
-  readonly uri: string;
-  /** When the search ended. */
-  readonly time: string;
+/** What the cluster first started with. Absent for a standby, an import and adopted volumes. */
+export interface FirstStart {
   /**
-   * Identifies the settings of its Job. It is a digest of the Job's spec, which has the image and
-   * the storage's settings.
-   */
-  readonly digest: string;
-  /** Nothing, Found, Failed or ImageTooOld. */
-  readonly result: "Nothing" | "Found" | "Failed" | "ImageTooOld";
-  /** The data that was found. A failed search keeps what the search before it has found. */
-  readonly earlier?: {
-    /** The archived history that has it. */
-    readonly history?: string;
-    /** The backup that has it. */
-    readonly key?: string;
-    /** Its last revision. */
-    readonly revision: number;
-    /** The time of that state. */
-    readonly time: string;
-  };
-}
-
-/**
- * Set if the cluster found no data and started empty, until it is restored from another cluster's
- * backup. `time` and `lookedIn` are absent if an older operator or CRD saw the start.
- */
-export interface EmptyStart {
-  /**
-   * When it started. Absent if an older operator started it, and EarlierDataFound is then only a
-   * Warning.
+   * When it started. Absent if an older operator did not record that, and EarlierDataFound is then
+   * only a Warning.
    */
   readonly time?: string;
-  /** The storage location that had nothing. */
-  readonly lookedIn?: string;
-  /** The searches for earlier data in the other folders that the source and the schedules name. */
-  readonly searches?: readonly EarlierSearch[];
+  /** The restored data. Absent if the cluster started empty. */
+  readonly data?: {
+    /** The backup, or the base of the replayed log. */
+    readonly uri: string;
+    /** Its last revision, before the bump. Absent for a file without a manifest. */
+    readonly revision?: number;
+    /** The time of that state. */
+    readonly time?: string;
+    /**
+     * Silent or Lost if another Kubernetes wrote it: that site's log had stopped growing, or a user
+     * has consented. Unknown if the data does not record its site. Absent for this site's data, and
+     * for that of another name.
+     */
+    readonly site?: "Silent" | "Lost" | "Unknown";
+    /** Whose data it is. */
+    readonly mark?: DataMark;
+  };
+  /**
+   * The last 32 folders that have no earlier data, or whose data was given up. They are not read
+   * again.
+   */
+  readonly settled?: readonly string[];
+  /** A restore in place has brought another cluster's data since. */
+  readonly replaced?: boolean;
+}
+
+/** The last result for each folder. */
+export interface Survey {
+  /** The folder. */
+  readonly uri: string;
+  /** When its Job ended. */
+  readonly time: string;
+  /** The UID of its Job. */
+  readonly job: string;
+  /** Identifies the settings of its Job. */
+  readonly digest: string;
+  /** Why the folder could not be read. */
+  readonly problem?: string;
+  /**
+   * The stored states that no other has superseded. A failed survey keeps what the one before it
+   * has found.
+   */
+  readonly heads?: readonly StoredHead[];
 }
 
 /** What the same manifests and Secrets would give if the namespace were lost now. */
@@ -759,6 +772,8 @@ export interface Transition {
   readonly reached?: ReachedPoint;
   /** The EtcdRestore's spec.source, as JSON. */
   readonly requestedSource?: string;
+  /** The Kubernetes that wrote the backup, if the lookup of a new cluster has found it. */
+  readonly site?: string;
   /**
    * The sizes of the backup, if they were known before the restore. The operator checks by them
    * that the backup fits. They are kept out of `restore`, because the seed's volume carries a
@@ -900,11 +915,23 @@ export interface EtcdClusterStatus {
    * a digest, so that the operator notices a changed source and searches again.
    */
   readonly startedEmpty?: string;
+  /** Set by earlier operators after an empty start. This one converts it to firstStart. */
+  readonly emptyStart?: {
+    readonly time?: string;
+    readonly lookedIn?: string;
+    readonly searches?: readonly EarlierSearch[];
+  };
+  /** What the cluster first started with. Absent for a standby, an import and adopted volumes. */
+  readonly firstStart?: FirstStart;
   /**
-   * Set if the cluster found no data and started empty, until it is restored from another cluster's
-   * backup.
+   * What the search for earlier data of this name has found. Absent once every folder is settled.
    */
-  readonly emptyStart?: EmptyStart;
+  readonly guard?: {
+    /** The last result for each folder. */
+    readonly surveys?: readonly Survey[];
+    /** The later states for which the lookup was last repeated. */
+    readonly lookedUpFor?: readonly StoredHead[];
+  };
   /**
    * Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none. Only for
    * a column of `kubectl get`.

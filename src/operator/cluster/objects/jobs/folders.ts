@@ -17,10 +17,12 @@ import {
 import { storageUri } from "../storage-access.ts";
 import type { StorageReader } from "./look-up-job.ts";
 
-/** A folder of the cluster's own name, with the settings of a Job that searches it. */
+/** A folder, with the settings of a Job that searches it. */
 export interface Folder extends StorageReader {
   /** The result of `folderName`. */
   readonly uri: string;
+  /** `<namespace>/<name>`, if that is not the cluster's own. */
+  readonly cluster?: string;
   /** Absent if only source.location names the folder. */
   readonly schedule?: EtcdBackupSchedule;
 }

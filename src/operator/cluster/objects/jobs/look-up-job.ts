@@ -50,11 +50,6 @@ export interface BackupSearch extends StorageReader {
 /** Has the UID, so that the Job of an earlier object of the same name is never read. */
 export const lookUpJobName = ({ metadata }: KubeObject): string => `look-up-${metadata.uid}`;
 
-/**
- * The Job that searches other storages for data of this cluster's name, after it has started empty.
- */
-export const earlierJobName = ({ metadata }: KubeObject): string => `earlier-${metadata.uid}`;
-
 /** How long a restore into a running cluster waits for this Job. */
 export const lookUpMsMax = 300_000;
 

@@ -25,7 +25,7 @@ const isOnNode = (pod: Pod): boolean => ownContainer(pod) !== undefined && !pod.
 
 const msOf = (time: unknown): number => Date.parse(String(time));
 
-/** NaN for a Job that is no claim. */
+/** NaN for a Job that is neither a claim nor a survey. */
 const orderedMsOf = ({ metadata }: Job): number =>
   msOf(metadata.annotations?.[annotationOrderedAt]);
 

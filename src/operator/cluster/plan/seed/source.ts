@@ -6,9 +6,7 @@
 import {
   type Advice,
   advise,
-  type BackupDestination,
   type BootstrapRestore,
-  type EmptyStart,
   type Explained,
   explain,
   type Job,
@@ -16,11 +14,10 @@ import {
   type ResolvedSource,
   repairRemedy,
   type SourceLocation,
-  sideOf,
   type Transition,
   targetOf,
 } from "../../../types/index.ts";
-import { bootstrapRequest, folderName, revisionBump } from "../../objects/index.ts";
+import { bootstrapRequest, revisionBump } from "../../objects/index.ts";
 import { problemOfLastAttempt } from "../facts/degraded.ts";
 import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import { beginTransition, isInProgress } from "../facts/phases.ts";
@@ -54,6 +51,7 @@ export function latchSource(
   restore: BootstrapRestore,
   source: Omit<ResolvedSource, "location" | "uri"> & { readonly location: SourceLocation },
   note?: Message,
+  more: Partial<Pick<Transition, "request" | "site">> = {},
 ): Plan {
   const { location, revision, encryption, lineages, point, sizes } = source;
   const { ifNoBackup: _, ...settings } = restore;
@@ -72,6 +70,7 @@ export function latchSource(
     expected: revision === undefined ? {} : { revision: revision + revisionBump(restore) },
     ...(lineages && { lineages }),
     ...(sizes && { sizes }),
+    ...more,
   } as const;
   return beginTransition(
     facts,
@@ -107,15 +106,3 @@ export function removeLookUp(facts: Facts): Plan | undefined {
   if (state.kind !== "Delete") return undefined;
   return stepPlan(state.step, "CleaningUp", `deleting Job ${state.job.name}`);
 }
-
-/**
- * The value for status.emptyStart, when the search for a backup has found nothing in this storage.
- */
-export const emptyStartIn = (
-  facts: Facts,
-  storage: BackupDestination,
-  cluster = sideOf(facts.cluster),
-): EmptyStart => ({
-  time: facts.context.now,
-  lookedIn: folderName(storage, cluster),
-});

@@ -23,11 +23,11 @@ import {
 } from "../../objects/index.ts";
 import type { Observed, ObservedMember } from "../../observe/types.ts";
 import { afterLossOf } from "../after-loss/status.ts";
-import { emptyStartOf } from "../empty-start/record.ts";
 import { lacksAccess } from "../facts/credentials.ts";
 import { type Facts, gatherFacts, hasQuorum, isHealthy, isJustPromoted } from "../facts/facts.ts";
 import { isBeforeSwitch } from "../facts/phases.ts";
 import { quotaStatus } from "../facts/quota.ts";
+import { firstStartStatus } from "../first-start/record.ts";
 import { grantsOf } from "../grants.ts";
 import { importStatus } from "../import/phases.ts";
 import { behindSince } from "../members/behind.ts";
@@ -90,6 +90,7 @@ export function buildStatus(
     role: _role,
     afterLoss: _afterLoss,
     emptyStart: _empty,
+    guard: _guard,
     ...kept
   } = old;
   const services = serviceStatuses(facts);
@@ -103,7 +104,6 @@ export function buildStatus(
   const standby = standbyStatus(facts);
   const handover = handoverStatus(facts);
   const afterLoss = afterLossOf(facts);
-  const emptyStart = emptyStartOf(facts);
   const quota = quotaStatus(facts, input.indexesAndSizesDue);
   const tolerated = toleratedStorage(facts, input.indexesAndSizesDue);
   return {
@@ -131,7 +131,7 @@ export function buildStatus(
     ...(since === undefined ? {} : { waitingSince: since }),
     ...(standby === undefined ? {} : { standby }),
     ...(handover === undefined ? {} : { handover }),
-    ...(emptyStart === undefined ? {} : { emptyStart }),
+    ...firstStartStatus(facts, input.plan),
     ...(afterLoss === undefined ? {} : { afterLoss }),
     ...importStatus(facts, input.plan),
     ...tlsStatus(facts),

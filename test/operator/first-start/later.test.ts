@@ -1,61 +1,54 @@
-// Tests the search for earlier data after an empty start, and its problem.
+// Tests the search for earlier data in a folder that a cluster gets after its start.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JobReport } from "../../../src/backup/index.ts";
-import { annotationTemplate, lookUpMsMax } from "../../../src/operator/cluster/objects/index.ts";
+import type { JobReport, StoredHead } from "../../../src/backup/index.ts";
+import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
 import type { ObservedStandaloneJob } from "../../../src/operator/cluster/observe/index.ts";
 import {
   annotationAcceptEmptyStart,
+  annotationStartConsent,
   conditionOf,
   type EtcdBackupSchedule,
+  type EtcdClusterStatus,
   remedyText,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { failure, oldRefusal, schedule } from "../backup/records.ts";
+import { failure, schedule } from "../backup/records.ts";
 import { sides } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { requestNamed } from "../recovery/restores.ts";
 import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 
-const nothing: JobReport = { outcome: "Succeeded", message: "", seconds: {} };
-const found = {
-  ...nothing,
-  earlier: { history: "old", revision: 9, time: "2026-01-01T00:00:00Z" },
-};
+const empty: JobReport = { outcome: "Succeeded", message: "", empty: true, seconds: {} };
+const found: StoredHead[] = [
+  { lineage: "real", history: "old", revision: 9, time: "2026-01-01T00:00:00Z" },
+];
 const at = (prefix: string) => ({ s3: { bucket: "b", prefix } });
 const bootstrapAt = (prefix: string) =>
   ({ restore: { source: { location: at(prefix) }, ifNoBackup: "StartEmpty" } }) as const;
 
-/** Ends the world's Jobs of one kind at once, with the result's `report`. */
-function answering(world: World, field: "earlierJob" | "lookUpJob", report: JobReport) {
-  const jobs = { report, count: 0, stuck: undefined as string | undefined };
+/** Every lookup finds its storage empty. */
+function findNothing(world: World): void {
   const observe = world.observe.bind(world);
   const act = world.act.bind(world);
-  const prefix = field === "earlierJob" ? "earlier-" : "look-up-";
   let job: ObservedStandaloneJob | undefined;
-  /** A Job without a pod ends at its deadline, and nothing then shows the cause. */
-  const withoutPod = ({ report: _, ...rest }: ObservedStandaloneJob, stuck: string) =>
-    world.nowMs - createdMs < lookUpMsMax
-      ? { ...rest, state: "running", stuck }
-      : { ...rest, state: "failed" };
-  let createdMs = 0;
-  world.observe = () => ({
-    ...observe(),
-    [field]: job && jobs.stuck ? withoutPod(job, jobs.stuck) : job,
-  });
+  world.observe = () => ({ ...observe(), lookUpJob: job });
   world.act = (step, version) => {
-    if (step.kind === "create" && step.object.metadata.name.startsWith(prefix)) {
+    if (step.kind === "create" && step.object.metadata.name.startsWith("look-up-")) {
       const { name, annotations } = step.object.metadata;
       const digest = annotations?.[annotationTemplate] ?? "";
-      const made = { name, uid: prefix + ++jobs.count, controlled: true, deleting: false, digest };
-      createdMs = world.nowMs;
-      job = { ...made, state: "complete", idleMs: 0, report: jobs.report };
+      const made = { name, uid: "look-up", controlled: true, deleting: false, digest };
+      job = { ...made, state: "complete", idleMs: 0, report: empty };
     } else if (step.kind === "delete" && step.uid === job?.uid) job = undefined;
     else act(step, version);
   };
-  return jobs;
+}
+
+function annotate(world: World, name: string, value = ""): void {
+  const annotations = { [name]: value };
+  world.cluster = { ...world.cluster, metadata: { ...world.cluster.metadata, annotations } };
 }
 
 function addSchedule(world: World, read: () => EtcdBackupSchedule): void {
@@ -71,10 +64,11 @@ function corrected() {
     bootstrap: bootstrapAt("typo"),
   });
   world.bootstrapSource = { kind: "search", search: { storage: at("typo"), command: ["newest"] } };
-  answering(world, "lookUpJob", { ...nothing, empty: true });
-  const jobs = answering(world, "earlierJob", found);
+  findNothing(world);
+  const jobs = world.surveys;
+  jobs.answer = () => found;
   run(world);
-  assert.equal(jobs.count, 0);
+  assert.equal(jobs.created.length, 0);
   world.edit({ bootstrap: bootstrapAt("real") });
   return { world, jobs };
 }
@@ -89,20 +83,20 @@ function settled(world: World, minutes = 0): string {
   return `${problemOf(world)?.severity ?? "none"} ${conditionOf(world.cluster, "Ready")?.status}`;
 }
 
-function dropRecord(world: World): void {
-  const { emptyStart: _, ...status } = world.cluster.status ?? {};
-  world.cluster = { ...world.cluster, status };
+/** Gives the cluster the status that an earlier operator would have stored. */
+function storedEarlier(world: World, record: EtcdClusterStatus): void {
+  const { firstStart: _, ...status } = world.cluster.status ?? {};
+  world.cluster = { ...world.cluster, status: { ...status, ...record } };
 }
 
 test("earlier data is Critical until it is restored", () => {
   const { world, jobs } = corrected();
   addSchedule(world, () => schedule({ destination: at("real") }));
-  assert.deepEqual([settled(world), jobs.count], ["Critical False", 1]);
+  assert.deepEqual([settled(world), jobs.created.length], ["Critical False", 1]);
   const shown = describeCluster(
     { cluster: world.cluster, schedules: [], backups: [], restores: [] },
     world.nowMs,
   );
-  assert.match(shown, /Started +empty .*s3:..b.typo.ns.a/);
   assert.match(
     shown,
     /kubectl quoin -n ns restore a --schedule=nightly --history=old --in-place$/m,
@@ -120,16 +114,16 @@ test("earlier data is Critical until it is restored", () => {
   }
 });
 
-test("a search whose pod is refused says why, also between its attempts", () => {
+test("a search whose pod is refused says why, and the cluster stays Ready", () => {
   const { world, jobs } = corrected();
-  jobs.stuck = "exceeded quota";
-  for (const minutes of [0, 6, 5, 6]) {
+  jobs.answer = () => "exceeded quota";
+  for (const minutes of [0, 6, 60]) {
     assert.equal(settled(world, minutes), "none True");
     const { reason, message = "" } = conditionOf(world.cluster, "Degraded") ?? {};
-    assert.deepEqual([reason, message.endsWith("exceeded quota")], ["SearchStuck", true]);
+    assert.deepEqual([reason, message.includes("exceeded quota")], ["SearchStuck", true]);
   }
-  jobs.stuck = undefined;
-  assert.deepEqual([settled(world), jobs.count], ["Critical False", 2]);
+  jobs.answer = () => found;
+  assert.deepEqual([settled(world), jobs.created.length], ["Critical False", 1]);
   assert.equal(world.cluster.status?.problems?.length, 1);
 });
 
@@ -149,44 +143,58 @@ test("only the printed annotation accepts the start", () => {
   const { world } = corrected();
   run(world);
   assert.match(problemOf(world)?.message ?? "", /then needs a prefix of its own/);
-  const [, printed] = /accept-empty-start=(\S+)/.exec(problemOf(world)?.message ?? "") ?? [];
-  for (const [value = "", expected] of [
-    ["true", "Critical False"],
-    [printed, "none True"],
-  ]) {
-    const annotations = { [annotationAcceptEmptyStart]: value };
-    world.cluster = { ...world.cluster, metadata: { ...world.cluster.metadata, annotations } };
-    assert.equal(settled(world), expected);
+  const [, printed] = /start-consent=(\S+)/.exec(problemOf(world)?.message ?? "") ?? [];
+  annotate(world, annotationStartConsent, "true");
+  assert.equal(settled(world), "Critical False");
+  assert.match(problemOf(world)?.message ?? "", /"true" of quoin.dev.start-consent/);
+  annotate(world, annotationStartConsent, printed);
+  assert.equal(settled(world), "none True");
+  // The next apply of the manifest may remove the annotation.
+  annotate(world, annotationStartConsent);
+  assert.deepEqual([settled(world, 600), world.cluster.status?.guard], ["none True", undefined]);
+});
+
+test("an empty start under an earlier operator is searched as before", () => {
+  const time = "2025-01-01T00:00:00Z";
+  const lookedIn = "s3://b/typo/ns/a";
+  const searches = [{ uri: "s3://b/real/ns/a", result: "Nothing" }];
+  const cases: [EtcdClusterStatus, string, number][] = [
+    [{}, "Warning True", 1],
+    [{ emptyStart: { time, lookedIn } }, "Critical False", 1],
+    [{ emptyStart: { time, lookedIn, searches } }, "none True", 0],
+    [{ ancestors: ["real"] }, "none True", 0],
+  ];
+  for (const [record, expected, count] of cases) {
+    const { world, jobs } = corrected();
+    storedEarlier(world, record);
+    assert.deepEqual([settled(world), jobs.created.length], [expected, count]);
+    assert.equal(world.cluster.status?.emptyStart, undefined);
   }
 });
 
-test("an older cluster runs no Job, and gets a Warning", () => {
-  const { world } = corrected();
-  dropRecord(world);
-  assert.equal(reconcile(world).plan.step, undefined);
-  assert.equal(settled(world), "Warning True");
+test("an empty start that was accepted under an earlier operator stays accepted", () => {
+  const { world, jobs } = corrected();
+  storedEarlier(world, { emptyStart: { time: "2025-01-01T00:00:00Z" } });
+  annotate(world, annotationAcceptEmptyStart, world.cluster.status?.lineage);
+  assert.deepEqual([settled(world), jobs.created.length], ["none True", 0]);
 });
 
-test("an older image is asked once, and the next image again", () => {
-  const { world, jobs } = corrected();
-  jobs.report = oldRefusal("Unknown option '--before-lineage'");
-  assert.deepEqual(
-    [settled(world), settled(world, 600), jobs.count],
-    ["none True", "none True", 1],
-  );
-  jobs.report = found;
-  world.edit({ version: "2.0.0" });
-  assert.equal(settled(world), "Critical False");
+test("any other cluster of an earlier operator runs no Job", () => {
+  const world = new World("a", { replicas: 1, storage: { size: "1Gi" } });
+  run(world);
+  storedEarlier(world, {});
+  addSchedule(world, () => schedule({ destination: at("real") }));
+  assert.deepEqual([settled(world), world.surveys.created.length], ["none True", 0]);
 });
 
 test("an outage neither raises nor ends the problem, and deleting the data ends it", () => {
   const { world, jobs } = corrected();
   const outage = failure("DestinationUnreachable");
-  const states = [outage, found, outage, nothing, found].map((report) => {
-    jobs.report = report;
+  const states = [outage, found, outage, [], found].map((answer) => {
+    jobs.answer = () => answer;
     return settled(world, 60).split(" ")[0];
   });
-  assert.deepEqual([states.join(), jobs.count], ["none,Critical,Critical,none,none", 4]);
+  assert.deepEqual([states.join(), jobs.created.length], ["none,Critical,Critical,none,none", 4]);
 });
 
 test("the restore brings a pair back whose side began under a wrong prefix", async () => {
@@ -199,7 +207,7 @@ test("the restore brings a pair back whose side began under a wrong prefix", asy
   pair.delete(a);
   pair.apply(a, manifest(a));
   const site = pair.site(a);
-  answering(site, "earlierJob", found);
+  site.surveys.answer = () => found;
   addSchedule(site, () => site.schedule);
   site.prefix = "wrong";
   await pair.settle();

@@ -1,0 +1,212 @@
+/**
+ * The last check before a new cluster's first member may start. See
+ * src/operator/cluster/plan/first-start/DESIGN.md#the-guard.
+ */
+
+import { covers, markOf } from "../../../../backup/index.ts";
+import { shellWord } from "../../../../lib/text/printable.ts";
+import {
+  type Advice,
+  advise,
+  type BootstrapRestore,
+  backedUpCluster,
+  explain,
+  type FirstStart,
+  filledSeed,
+  hasTarget,
+  manualRemedy,
+  type Remedy,
+  sideOf,
+  type Transition,
+} from "../../../types/index.ts";
+import { folderName, skipsGuard, storageUri, usesSchedules } from "../../objects/index.ts";
+import type { ObservedJob } from "../../observe/types.ts";
+import { type Facts, stepPlan, waitPlan } from "../facts/facts.ts";
+import { deleteJobStep } from "../job.ts";
+import { bootstrapTransition } from "../seed/source.ts";
+import type { Plan } from "../types.ts";
+import { consentCommand, isGiven, mayGrow, type StartingData, unmatchedValue } from "./consents.ts";
+import {
+  awaitSurveys,
+  headLines,
+  headsOf,
+  type GivenUpState,
+  lossesOf,
+  ownPrefixAdvice,
+  stateText,
+  stopStart,
+} from "./objections.ts";
+import { isBeforeStart, isOtherSite, sourceFolder, withSettled } from "./record.ts";
+import { judgeHeads, judgeRestored, siteWarning } from "./sites.ts";
+import { type FolderFinding, type FoundHead, findingsOf } from "./surveys.ts";
+
+/** Passes the seed's next step on, or replaces it with what must happen first. */
+export function guarded(facts: Facts, next: Plan | undefined): Plan | undefined {
+  const step = next?.step;
+  if (next === undefined || !isBeforeStart(facts)) return next;
+  if (step?.kind === "create") return awaitOtherSite(facts) ?? next;
+  if (step?.kind !== "patchVolume" || step.change.kind !== "initialCluster") return next;
+  return skipsGuard(facts.cluster) ? { ...next, ...emptySide(facts) } : decide(facts, next);
+}
+
+/** The side that begins a pair is not guarded. But a folder that it gets later is surveyed. */
+function emptySide(facts: Facts): Pick<Plan, "firstStart"> {
+  const { intent, status, cluster } = facts;
+  if (intent.kind !== "Pair" || "summary" in intent.schedule || status.pair?.start !== "New")
+    return {};
+  if ((bootstrapTransition(facts) ?? intent.import) !== undefined) return {};
+  const shared = folderName(intent.schedule.spec.destination, sideOf(cluster));
+  return { firstStart: recordOf(facts, undefined, [shared]) };
+}
+
+const isOfOwnName = ({ cluster }: Facts, { restore }: Transition): boolean =>
+  restore !== undefined && backedUpCluster(cluster, restore.source) === sideOf(cluster);
+
+/** Downloads nothing of another site before it may be taken. This site's own data is not delayed. */
+function awaitOtherSite(facts: Facts): Plan | undefined {
+  const transition = bootstrapTransition(facts);
+  if (skipsGuard(facts.cluster) || transition === undefined) return undefined;
+  if (!isOtherSite(facts, transition.site) || !isOfOwnName(facts, transition)) return undefined;
+  const findings = findingsOf(facts);
+  const wait = awaitSurveys(facts, findings);
+  if (wait !== undefined) return wait;
+  const heads = headsOf(findings).filter((it) => it.lineage === transition.lineages?.[0]);
+  const latest = heads.filter((it) => heads.every((other) => covers(it, other)));
+  const verdict = judgeHeads(facts, latest);
+  return "stop" in verdict ? verdict.stop : undefined;
+}
+
+function decide(facts: Facts, start: Plan): Plan {
+  const transition = bootstrapTransition(facts);
+  const { job } = facts.members.find((it) => it.name === facts.status.seed) ?? {};
+  const filled = filledSeed(job);
+  const findings = findingsOf(facts);
+  const heads = headsOf(findings);
+  const wait = awaitSurveys(facts, findings);
+  if (wait !== undefined) return wait;
+  if (transition && job && filled === undefined) return repeatSeedJob(job);
+  const location = transition?.restore?.source.location;
+  const uri = location && storageUri(location, location.key ?? "");
+  const mark = filled?.manifest && markOf(filled.manifest, filled.reached);
+  const isJudged = mark && transition && facts.status.site && isOfOwnName(facts, transition);
+  const verdict = isJudged
+    ? judgeRestored(facts, heads, mark, filled?.manifest?.origin?.site)
+    : { site: undefined };
+  if ("stop" in verdict) return verdict.stop;
+  const objection = objectToLosses(facts, findings, { mark, uri });
+  if (objection !== undefined) return objection;
+  const { site } = verdict;
+  const state = mark && { revision: mark.revision, time: mark.time, mark };
+  const data = uri === undefined ? undefined : { uri, ...state, ...(site && { site }) };
+  const read = findings.flatMap((it) => (it.state === "Read" ? it.folder.uri : []));
+  const firstStart = recordOf(facts, data, read);
+  const message = siteWarning(firstStart);
+  return {
+    ...start,
+    firstStart,
+    ...(message && { warning: { reason: "RestoreWarning", message } }),
+  };
+}
+
+/** A run that finds the volume filled reports what it holds, and downloads nothing. */
+function repeatSeedJob(job: ObservedJob): Plan {
+  const message = `the report of Job ${job.name} is lost: running it again`;
+  return job.deleting
+    ? waitPlan("Restoring", message)
+    : stepPlan(deleteJobStep(job), "Restoring", message);
+}
+
+/** The lookup has read the source's own folder, if that let the cluster start empty. */
+function recordOf(facts: Facts, data: FirstStart["data"], read: readonly string[]): FirstStart {
+  const source = data ? undefined : sourceFolder(facts);
+  const isRead = source !== undefined && facts.status.startedEmpty !== undefined;
+  const start = { time: facts.context.now, ...(data && { data }) };
+  return withSettled(start, [...read, ...(isRead ? [source.uri] : [])]);
+}
+
+function asksForNewest(restore: BootstrapRestore | undefined): restore is BootstrapRestore {
+  const { location, backupRef } = restore?.source ?? {};
+  const choice = backupRef ?? location?.key ?? location?.lineage;
+  return restore !== undefined && choice === undefined && !hasTarget(restore.source);
+}
+
+/** Whether a lookup that began now could find `head` in place of the start. */
+function isMissedByLookUp(facts: Facts, head: FoundHead, { mark }: StartingData): boolean {
+  const { restore } = facts.intent;
+  if (!asksForNewest(restore) || head.isUnverified || head.lineage === "") return false;
+  if (mark !== undefined && !covers(head, mark)) return false;
+  const location = bootstrapTransition(facts)?.restore?.source.location ?? restore.source.location;
+  const isInSource = location && folderName(location, sideOf(facts.cluster)) === head.folder.uri;
+  return usesSchedules(restore) || isInSource === true;
+}
+
+function objectToLosses(
+  facts: Facts,
+  findings: readonly FolderFinding[],
+  start: StartingData,
+): Plan | undefined {
+  const known = facts.status.guard?.lookedUpFor ?? [];
+  const isMissed = ({ head }: GivenUpState): boolean => isMissedByLookUp(facts, head, start);
+  // No lookup catches up with a log that keeps growing, so one repetition is enough for that.
+  const hasGrownAgain = ({ head }: GivenUpState): boolean =>
+    mayGrow(head) &&
+    known.some((it) => it.history === head.history && start.mark && covers(start.mark, it));
+  const uncovered = lossesOf(facts, headsOf(findings), start).filter(
+    (it) => !(isMissed(it) && hasGrownAgain(it)),
+  );
+  const missed = uncovered.filter(isMissed).map(({ head: { folder: _, ...head } }) => head);
+  if (missed.some((head) => !known.some((it) => covers(it, head)))) {
+    const guard = { ...facts.status.guard, lookedUpFor: missed };
+    const set = { guard, transition: undefined, startedEmpty: undefined };
+    const message = "the storage has a later state than the lookup has found: looking again";
+    return stepPlan({ kind: "latch", set }, "Restoring", message);
+  }
+  const losses = uncovered.filter(({ head }) => head.folder.schedule !== undefined);
+  return askAbout(facts, losses, start);
+}
+
+function askAbout(facts: Facts, losses: readonly GivenUpState[], start: StartingData): Plan | undefined {
+  const heads = losses.flatMap(({ head, consent }) => (isGiven(facts, consent) ? [] : head));
+  if (heads.length === 0) return undefined;
+  const consents = losses.map(({ consent }) => consent);
+  const goOn = consentCommand(facts, consents, "that stored data");
+  const origin = start.mark ? `${stateText(start.mark)}, from ${start.uri}` : start.uri;
+  const advice = explain(
+    start.uri === undefined
+      ? "this cluster has not started, because it would be empty, and its schedules' storages have data of its name"
+      : "this cluster has not started, because its schedules' storages have newer or unrelated data of its name",
+    origin && `It would start with ${origin}`,
+    ...headLines(facts, heads),
+    unmatchedValue(facts, consents),
+    takeNewest(facts, heads),
+    heads.some((it) => isOtherSite(facts, it.site)) && ownPrefixAdvice,
+    advise`To start ${origin ? "with the chosen data" : "empty"} all the same, ${goOn}`,
+  );
+  return stopStart("EarlierDataFound", advice);
+}
+
+/** Without a source, the restore takes the newest state of all schedules. */
+function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | undefined {
+  const { restore } = facts.intent;
+  const cleared = Object.fromEntries(Object.keys(restore?.source ?? {}).map((it) => [it, null]));
+  const patch = (source: object, more: object = {}): Remedy => {
+    const { namespace, name } = facts.cluster.metadata;
+    const body = JSON.stringify({ spec: { bootstrap: { restore: { source, ...more } } } });
+    return manualRemedy(
+      `run kubectl -n ${namespace} patch etcdcluster ${name} --type=merge -p ${shellWord(body)}`,
+    );
+  };
+  const inGit = "make this edit in your files too, and";
+  if (asksForNewest(restore) && usesSchedules(restore)) {
+    const { folder, key } = heads.find((it) => it.isUnverified && it.key) ?? {};
+    const named = folder && patch({ location: { ...folder.storage, key } });
+    return named && advise`To try the backup that is not verified, ${named}`;
+  }
+  // These were meant for the old source's files.
+  const hasOwnKey = heads.every((it) => it.folder.schedule?.spec.encryption?.identitySecretRef);
+  const more = {
+    ...(hasOwnKey && restore?.encryption && { encryption: null }),
+    ...(restore?.skipHashCheck && { skipHashCheck: null }),
+  };
+  return advise`To take the newest state, ${inGit} ${patch(cleared, more)}`;
+}

@@ -1,0 +1,112 @@
+/**
+ * Keeps status.firstStart, and says which folders are still to be surveyed. See
+ * src/operator/cluster/plan/first-start/DESIGN.md#after-the-start.
+ */
+
+import {
+  annotationAcceptEmptyStart,
+  type EtcdClusterStatus,
+  type FirstStart,
+  pastRestore,
+  sideOf,
+} from "../../../types/index.ts";
+import {
+  type Folder,
+  folderName,
+  guardedFolders,
+  readerSettings,
+  scheduleFolders,
+  skipsGuard,
+  storageOfLocation,
+} from "../../objects/index.ts";
+import type { Facts } from "../facts/facts.ts";
+import { bootstrapTransition } from "../seed/source.ts";
+import type { Plan } from "../types.ts";
+
+/** A folder that drops out of the list is only surveyed once more. */
+const settledMax = 32;
+
+/** Whether the first member has yet to get its --initial-cluster. Until then it cannot serve. */
+export function isBeforeStart({ life, members }: Facts): boolean {
+  if (life.kind !== "Seeding") return life.kind === "New";
+  const seed = members.find((it) => it.name === life.seed);
+  return (seed?.volume?.initialCluster ?? seed?.statefulSet) === undefined;
+}
+
+/** Whether `site` is known to be another Kubernetes than this one. */
+export const isOtherSite = ({ status }: Facts, site: string | undefined): boolean =>
+  site !== undefined && status.site !== undefined && site !== status.site;
+
+export const schedulesOf = ({ observed }: Facts) => observed.schedules ?? [];
+
+/** Undefined for a cluster that began in another way, such as by an import or from volumes. */
+export function firstStartOf(facts: Facts): FirstStart | undefined {
+  const { status } = facts;
+  const start = status.firstStart ?? earlierRecord(facts);
+  if (start === undefined) return undefined;
+  const lineages = (pastRestore(status.transition) && status.transition?.lineages) || [];
+  const hasOtherData = lineages.length > 0 && !lineages.includes(status.lineage ?? "");
+  const isReplaced = hasOtherData || (start.data === undefined && !!status.ancestors?.length);
+  return isReplaced ? { ...start, replaced: true } : start;
+}
+
+/** Converts what an operator before 0.17 has stored of an empty start. */
+function earlierRecord(facts: Facts): FirstStart | undefined {
+  const { status, intent } = facts;
+  if (isBeforeStart(facts) || status.ancestors?.length || status.import) return undefined;
+  const isNewSide = status.pair?.start === "New" && (intent.restore ?? intent.import) === undefined;
+  if (!isNewSide && (status.emptyStart ?? status.startedEmpty) === undefined) return undefined;
+  const { time, lookedIn, searches = [] } = status.emptyStart ?? {};
+  const empty = searches.flatMap(({ uri, result }) => (result === "Nothing" ? uri : []));
+  return { ...(time && { time }), settled: [...(lookedIn ? [lookedIn] : []), ...empty] };
+}
+
+export const withSettled = (start: FirstStart, uris: readonly string[]): FirstStart => ({
+  ...start,
+  settled: [...new Set([...(start.settled ?? []), ...uris])].slice(-settledMax),
+});
+
+/** The controller writes status before it takes a step, so the record precedes the start. */
+export function firstStartStatus(
+  facts: Facts,
+  plan: Plan,
+): Pick<EtcdClusterStatus, "firstStart" | "guard"> {
+  const firstStart = plan.firstStart ?? firstStartOf(facts);
+  const { guard } = facts.status;
+  const isNeeded = facts.life.kind !== "Formed" || foldersToSurvey(facts).length > 0;
+  return { ...(firstStart && { firstStart }), ...(guard && isNeeded && { guard }) };
+}
+
+/**
+ * Before the start, these are the schedules' folders. A source's own folder is added only if another
+ * site has written its data, so that a cluster without a schedule usually runs no survey.
+ *
+ * Afterwards, they are the folders that have not been settled. For example, a cluster is created
+ * again under a mistyped prefix, and starts empty. The corrected prefix is then surveyed.
+ */
+export function foldersToSurvey(facts: Facts): Folder[] {
+  const { cluster, status } = facts;
+  const ofSchedules = (): Folder[] => scheduleFolders(cluster, schedulesOf(facts));
+  if (isBeforeStart(facts)) {
+    if (skipsGuard(cluster)) return [];
+    const isForeign = isOtherSite(facts, bootstrapTransition(facts)?.site);
+    return isForeign ? guardedFolders(cluster, schedulesOf(facts)) : ofSchedules();
+  }
+  const start = facts.life.kind === "Formed" ? firstStartOf(facts) : undefined;
+  const accepted = cluster.metadata.annotations?.[annotationAcceptEmptyStart];
+  if (start === undefined || start.replaced || (accepted && accepted === status.lineage)) return [];
+  const folders = ofSchedules();
+  const source = start.data ? undefined : sourceFolder(facts);
+  if (source && !folders.some((it) => it.uri === source.uri)) folders.push(source);
+  return folders.filter((it) => !start.settled?.includes(it.uri));
+}
+
+/** The folder that a lookup for source.location searches, whichever name it has. */
+export function sourceFolder(facts: Facts): Folder | undefined {
+  const restore = facts.cluster.spec.bootstrap?.restore;
+  const { location } = restore?.source ?? {};
+  if (location === undefined || (location.key ?? restore?.standby) !== undefined) return undefined;
+  const { cluster = sideOf(facts.cluster) } = location;
+  const storage = storageOfLocation(location);
+  return { uri: folderName(storage, cluster), storage, cluster, ...readerSettings(restore) };
+}
