@@ -2197,6 +2197,13 @@ spec:
                       items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
                 backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
+                consent:
+                  description: The present spec.pair.consent, and when the operator first saw it. Of two sides that were started by consent, the one with the later consent gets the epoch.
+                  type: object
+                  required: [value, since]
+                  properties:
+                    value: {type: string}
+                    since: {type: string, format: date-time}
                 settledConsents:
                   description: The last values of spec.pair.consent that have matched here, or that may be meant for other members. They cause no warning.
                   type: array
@@ -2422,7 +2429,7 @@ spec:
                     number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
                     scope: {type: string, description: "The other side and the storage for which the number counts."}
                     confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
-                    forcedAt: {type: string, format: date-time, description: "Since when the members serve by a consent. They claim once the storage answers."}
+                    forcedAt: {type: string, format: date-time, description: "The time of the consent by which the members serve. They claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object

@@ -153,6 +153,7 @@ export const pairVariables = {
   claim: "BACKUP_CLAIM_ID",
   token: "BACKUP_CLAIM_TOKEN",
   chosenAt: "BACKUP_CLAIM_CHOSEN_AT",
+  consentTimeFile: "BACKUP_CONSENT_TIME_FILE",
 } as const;
 
 /** "true" stands for `reopen --force`. An older image refuses that flag, and reopens without it. */

@@ -237,6 +237,8 @@ export interface StandbyOptions extends SeedOptions {
    * The members that a promotion will create, for the claim of their epoch. Used only with `side`.
    */
   readonly claimant?: Claimant;
+  /** The file in which the operator says when the user asked for the promotion. */
+  readonly consentTimeFile?: string;
 }
 
 interface HandoverOptions extends SourceCluster, Pick<BackupChoice, "cluster"> {

@@ -26,9 +26,11 @@ export async function runClaim(options: EpochClaimOptions, job: ClaimJob): Promi
 
 /** When a user chose the epoch's side. 0 if the epoch needed no user, as after a sync from Git. */
 function chosenMs({ sourceHistory, handover, claim, claimedMs = 0 }: PairEpoch): number {
+  const statedMs = Date.parse(claim?.chosenAt ?? "");
   // Only a standby's claim has `sourceHistory`, and without a handover it is that of a promotion.
-  if (sourceHistory && !handover) return claimedMs;
-  return Date.parse(claim?.chosenAt ?? "") || 0;
+  // A user has asked for every promotion, and did so before its claim was stored.
+  if (sourceHistory && !handover) return Math.min(statedMs || claimedMs, claimedMs);
+  return statedMs || 0;
 }
 
 function mayFollow(

@@ -17,6 +17,14 @@ export interface ReplayedSource {
   readonly sourceRevision: number;
 }
 
+interface PromotionStart {
+  /** With the bump. */
+  readonly revision: number;
+  readonly bump: number;
+  /** When the user asked for the promotion, if that is known. */
+  readonly chosenAt?: string | undefined;
+}
+
 export class StandbyClaims {
   readonly #pair: PairStore;
   readonly #claimant: Claimant;
@@ -54,10 +62,10 @@ export class StandbyClaims {
     return result.hasEpoch ? result.claimed : undefined;
   }
 
-  /** `start.revision` includes the bump. Rejects with TurnTaken while the promotion has to wait. */
+  /** Rejects with TurnTaken while the promotion has to wait. */
   async promote(
     source: ReplayedSource,
-    start: { readonly revision: number; readonly bump: number },
+    start: PromotionStart,
     isForced: boolean,
   ): Promise<ClaimedEpoch> {
     const mayFollow = (newest: PairEpoch): boolean =>

@@ -8,6 +8,7 @@ import { messageOf } from "../../lib/caught.ts";
 import { quoted } from "../../lib/text/quoted.ts";
 import { readAnyText } from "../../lib/text/text.ts";
 import { anyHandover, handoverIdPattern, type Promotion } from "../archive-types.ts";
+import { time } from "../catalog/shapes.ts";
 import { BackupError, codeOf } from "../errors.ts";
 import type { Destination } from "../types.ts";
 import type { AwaitedHandover } from "./takeover.ts";
@@ -112,6 +113,17 @@ function modifiedMsOf(path: string): number | undefined {
   try {
     accessSync(path, constants.W_OK);
     return statSync(path).mtimeMs;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined if the file is missing or holds no time. That must not hold up a promotion. */
+export function readConsentTime(path: string | undefined): string | undefined {
+  if (path === undefined) return undefined;
+  try {
+    const text = readFileSync(path, "utf8").trim();
+    return time(text) ? text : undefined;
   } catch {
     return undefined;
   }

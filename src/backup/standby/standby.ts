@@ -33,6 +33,7 @@ import {
   type ImpatientDestination,
   impatient,
   PromotionFile,
+  readConsentTime,
   StorageSilent,
 } from "./promotion.ts";
 import { successorsOf, successorText } from "./reach.ts";
@@ -255,6 +256,7 @@ class StandbyRun {
         loaded,
         revision + revisionBump,
         this.#file.asked === "Force",
+        readConsentTime(this.#options.consentTimeFile),
       );
       return decision;
     } catch (error) {

@@ -222,8 +222,13 @@ export class Takeover {
   }
 
   /** `revision` includes the bump. Rejects with BackupError. */
-  async claimPromotion(loaded: LoadedState, revision: number, isForced: boolean): Promise<void> {
-    const start = { revision, bump: this.#forcedBump };
+  async claimPromotion(
+    loaded: LoadedState,
+    revision: number,
+    isForced: boolean,
+    chosenAt: string | undefined,
+  ): Promise<void> {
+    const start = { revision, bump: this.#forcedBump, chosenAt };
     this.claimed = await this.#claims?.promote(sourceOf(loaded), start, isForced);
   }
 

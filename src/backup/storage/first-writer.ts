@@ -19,7 +19,7 @@ const bytesMax = 64 << 10;
 
 /**
  * Afterwards the key has the bytes of one writer, and keeps them. Only a read tells whose they are.
- * A call that fails or is killed may still win, as a write whose answer is lost may.
+ * A call that fails or is killed after its second vote may still win, as a write whose answer is lost may.
  */
 export async function offer(
   destination: Destination,
@@ -53,8 +53,8 @@ async function isTaken(destination: Destination, key: string): Promise<boolean> 
 /**
  * Resolves to the same bytes for all writers of a key, so it is harmless if one overwrites another.
  *
- * A writer stores its vote, and then lists all votes. If another vote leads, it copies that one. If its own
- * leads, it votes in the next round. It has decided once the round before its own has no other bytes.
+ * A writer stores its vote, and then lists all votes. If another vote leads from round 2 on, it copies that
+ * one. Otherwise it votes in the next round. It has decided once the round before its own has no other bytes.
  *
  * For example, A stores its vote of round 2, and sees no vote of B in round 1. Then B's vote of round 1 is
  * stored later, so B's listing has A's vote of round 2, and B copies it. B's bytes never get to round 2.
@@ -74,7 +74,8 @@ async function agreeOn(
     if (!includes(votes, own)) await voting.store(voteKey(key, own), bytes);
     votes = await listVotesWith(destination, voting, key, own);
     const leader = votes.reduce((best, it) => (isAhead(it, best) ? it : best));
-    if (!isSame(leader, own)) {
+    // No writer decides in round 1, and a vote there may be that of a writer who was killed long ago.
+    if (leader.round > 1 && !isSame(leader, own)) {
       const leading = await readVote(destination, key, leader);
       // Ceph lists a new object a moment before it can be read.
       if (leading === undefined) continue;

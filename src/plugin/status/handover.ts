@@ -77,7 +77,7 @@ function epochText(cluster: EtcdCluster): string | undefined {
     case "Claimed":
       return `${epoch.number}, the last that this side has claimed`;
     case "Forced":
-      return `none yet: this side serves by consent since ${epoch.forcedAt}`;
+      return `none yet: this side serves by a consent given at ${epoch.forcedAt}`;
     case "Unread":
       return "claimed by a reopening, but its number is not known yet";
     case "None":

@@ -69,6 +69,27 @@ test("a forced side that claims late loses to a later choice, however often the 
   }
 });
 
+test("a promotion counts from its consent, and at the latest from its stored claim", async () => {
+  const hour = (count: number): string => new Date(count * 3_600_000).toISOString();
+  for (const [chosenAt, forcedAt, outcome] of [
+    [hour(1), hour(2), "Succeeded"],
+    [hour(3), hour(2), "Failed"],
+    // An older image records no time.
+    [undefined, hour(2), "Failed"],
+    // The standby's operator has a clock that is far ahead.
+    [hour(9000), hour(5), "Succeeded"],
+  ] as const) {
+    const [shop, dr] = sides();
+    dr.destination.nowMs = Date.parse(hour(4));
+    const standby = new StandbyClaims(dr, { id: "standby", token: "t" }, Date.now);
+    const source = { sourceHistory: "0", sourceRevision: 1 };
+    await standby.promote(source, { revision: 1001, bump: 1000, chosenAt }, false);
+    const forced = { ...shop, id: "forced", token: "t", bump: 0, isAdopted: false, forcedAt };
+    const report = await runClaim({ kind: "claim", ...forced }, jobOn(shop.destination));
+    assert.equal(report.outcome, outcome, `${chosenAt}`);
+  }
+});
+
 test("an epoch begins at a revision beyond those of all earlier epochs", async () => {
   const [shop] = sides();
   const first = [];

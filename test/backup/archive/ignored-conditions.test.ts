@@ -113,6 +113,36 @@ test("all writers see one outcome of a handover, also if some are killed and run
   }
 });
 
+/** Leaves the first `count` votes of an offer, and nothing else. */
+async function killAfterVotes(storage: CarelessStorage, count: number, words: string) {
+  const { store } = storage.voting;
+  let left = count;
+  storage.voting.store = async (key, written) => {
+    await store(key, written);
+    if (--left === 0) throw new Killed("killed");
+  };
+  await assert.rejects(offer(storage, "key", Buffer.from(words)), Killed);
+  storage.voting.store = store;
+}
+
+test("a writer that is killed wins later only if it may have decided", async () => {
+  // In one of these orders, the killed writer has the lower hash.
+  for (const [killed, later] of [
+    ["x", "y"],
+    ["y", "x"],
+  ] as const) {
+    for (const [votes, winner] of [
+      [1, later],
+      [2, killed],
+    ] as const) {
+      const storage = new CarelessStorage(0);
+      await killAfterVotes(storage, votes, killed);
+      await offer(storage, "key", Buffer.from(later));
+      assert.equal(String(await storage.readSmall("key", 10)), winner, `${votes} votes`);
+    }
+  }
+});
+
 test("two writers agree although one stays half a write ahead of the other", async () => {
   const writeMs = 40;
   const storage = new CarelessStorage(0);

@@ -3,6 +3,7 @@
 import { encodeJson } from "../../../src/backup/archive/history-record.ts";
 import { claimHandover, pairTakeovers } from "../../../src/backup/archive/index.ts";
 import { historyKey, newSegmentKey } from "../../../src/backup/archive/names.ts";
+import { claimEpoch } from "../../../src/backup/epochs/claim.ts";
 import { readEpochs } from "../../../src/backup/epochs/read.ts";
 import {
   lastClaimant,
@@ -14,15 +15,17 @@ import {
 import { BackupError, type JobReport } from "../../../src/backup/index.ts";
 import type { PairQuestion } from "../../../src/backup/options.ts";
 import { recordChoice, verdictOf } from "../../../src/backup/switchover/verdict.ts";
-import type { ListingRange, StoredObject } from "../../../src/backup/types.ts";
+import type { ListingRange, StoredObject, Voting } from "../../../src/backup/types.ts";
 import type { HandoverRecord } from "../../../src/operator/etcd/index.ts";
-import { MemoryDestination } from "../../backup/memory-destination.ts";
+import { Killed, MemoryDestination } from "../../backup/memory-destination.ts";
 import { failure, success } from "../backup/records.ts";
 
 export const sides = ["ns/a", "ns/b"] as const;
 export type Side = (typeof sides)[number];
 export const otherThan = (side: Side): Side => (side === "ns/a" ? "ns/b" : "ns/a");
 export const done = { outcome: "Succeeded", message: "Done.", seconds: {} } as const;
+
+export const killedClaimId = "killed";
 
 const sha256 = "0".repeat(64);
 
@@ -54,13 +57,15 @@ export class Bucket extends MemoryDestination {
   /** The key of each history's last segment. */
   readonly #segments = new Map<string, string>();
   #stored = 0;
+  /** Set once the writers vote, as on S3. */
+  voting?: Voting;
 
   get restorable(): Archived[] {
     return [...this.histories.values()].filter((it) => it.isRestorable);
   }
 
   get claimKeys(): string[] {
-    return this.keys.filter((key) => key.includes("/turn-"));
+    return this.keys.filter((key) => /\/turn-\d+\.json$/.test(key));
   }
 
   pairOf(side: Side) {
@@ -86,6 +91,21 @@ export class Bucket extends MemoryDestination {
     if (this.unlistable !== undefined && prefix.startsWith(this.unlistable))
       throw new BackupError("DestinationFailed", "AccessDenied");
     return super.list(prefix, range);
+  }
+
+  /** Leaves the first vote of a claim whose Job is then gone for good. */
+  async killClaim(side: Side): Promise<void> {
+    const pause = async (): Promise<void> => {};
+    const store = async (key: string, bytes: Uint8Array): Promise<void> => this.plant(key, bytes);
+    this.voting = {
+      pause,
+      store: (...vote) => store(...vote).then(() => Promise.reject(new Killed())),
+    };
+    const request = { id: killedClaimId, bump: 0, mayFollow: () => true };
+    await claimEpoch(this.pairOf(side), request, () => this.nowMs).catch((error: unknown) => {
+      if (!(error instanceof Killed)) throw error;
+    });
+    this.voting = { pause, store };
   }
 
   /** A history gets its base with its second segment, unless it is the pair's first. */

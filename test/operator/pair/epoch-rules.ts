@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { claimId, forcedClaimId } from "../../../src/operator/cluster/objects/index.ts";
 import { consentFor } from "../../../src/operator/types/index.ts";
-import { otherThan } from "./bucket.ts";
+import { type Bucket, killedClaimId, otherThan } from "./bucket.ts";
 import type { PairSite } from "./pair-site.ts";
 
 export class EpochRules {
@@ -13,6 +13,9 @@ export class EpochRules {
   readonly #serving = new Set<string>();
   /** When the operator latched the cluster ID of each set. */
   readonly #admittedMs = new Map<string, number>();
+  readonly #seenConsents = new Map<string, string | undefined>();
+  /** `SIDE TIME` */
+  readonly #consentTimes = new Set<string>();
   readonly #revisions = new Set<number>();
   /** No storage has seen all epochs, so revisions may repeat. */
   isBlind = false;
@@ -53,6 +56,25 @@ export class EpochRules {
       this.consents.has(consentFor("reopen", cluster)) ||
       (isPromoted && this.consents.has(consentFor("force", cluster)))
     );
+  }
+
+  /** Notes when a side's operator first sees a consent. */
+  noteConsent({ side, cluster, now }: PairSite): void {
+    const consent = cluster.spec.pair?.consent;
+    if (consent !== this.#seenConsents.get(side)) this.#consentTimes.add(`${side} ${now}`);
+    this.#seenConsents.set(side, consent);
+  }
+
+  /** A killed claim gets no epoch. A promotion has the consent's time, however long it has waited. */
+  async checkClaims(bucket: Bucket): Promise<void> {
+    for (const { number, claim, sourceHistory, handover } of (await bucket.epochs()).all) {
+      assert.notEqual(claim?.id, killedClaimId, `a killed claim has won epoch ${number}`);
+      if (claim === undefined || !sourceHistory || handover) continue;
+      assert.ok(
+        this.#consentTimes.has(`${claim.side} ${claim.chosenAt}`),
+        `the promotion of epoch ${number} lacks its consent's time`,
+      );
+    }
   }
 
   /** No two writes get one revision. */

@@ -597,6 +597,38 @@ test("a start by consent does not overtake a later promotion", async () => {
   );
 });
 
+for (const action of ["promote", "force"] as const) {
+  test(`a consent to ${action} that has waited does not beat a later start by consent`, async () => {
+    const pair = await started();
+    const standby = pair.site(b);
+    standby.isCutOff = true;
+    // Force does not wait for the storage, but its member may wait for a node.
+    if (action === "force") standby.podsMax = 0;
+    await promote(pair, action);
+    await pair.wait(3600);
+    pair.site(a).isCutOff = true;
+    adopt(pair, pair.site(a));
+    await pair.settle();
+    pair.apply(a, manifest(a, { consent: pair.advised(a, "force") ?? "" }));
+    await pair.wait(3600);
+    assert.deepEqual(serving(pair), [a]);
+    // A new pod gets the request again. To that pod, a side that stores nothing has stopped.
+    standby.jobs.clear();
+    standby.podsMax = Number.POSITIVE_INFINITY;
+    await pair.settle();
+    standby.isCutOff = false;
+    await pair.settle();
+    assert.deepEqual(serving(pair), sides);
+    pair.site(a).isCutOff = false;
+    await pair.wait(60);
+    assert.deepEqual(
+      (await pair.bucket.epochs()).all.map(({ side }) => side),
+      [a, b, a],
+    );
+    assert.equal(severityOf(pair, b, "TurnLost"), "Critical");
+  });
+}
+
 test("a forced side claims without its archiver", async () => {
   const pair = await started();
   Object.assign(pair.site(b), { isCutOff: true }).slow.add("archiver");

@@ -428,6 +428,7 @@ export class PairSite extends Site {
     const { isSourceStopped, promote = "" } = this;
     await this.#standby?.round(replica, promote, {
       isSourceStopped,
+      chosenAt: this.consentTime,
       isBlind: !this.#reach(bucket, "standby"),
     });
     const { held: origin, end, revision } = replica;

@@ -98,6 +98,7 @@ export class Pair {
       secretVersions,
     ]);
     if (this.#idleAt.get(site.side) === seen) return false;
+    this.rules.noteConsent(site);
     const { plan, refused } = reconcile(site);
     this.plans.set(site.side, plan);
     this.#idleAt.set(site.side, plan.step ? "" : seen);
@@ -116,7 +117,8 @@ export class Pair {
     const other = otherThan(site.side);
     const answers = this.bucket.answers[other].size;
     const { phase } = site.record;
-    site.isSourceStopped = this.sites.get(other)?.hasQuorum() !== true;
+    const source = this.sites.get(other);
+    site.isSourceStopped = source?.hasQuorum() !== true || source.isCutOff;
     await site.move();
     const wishes = this.#wishes[site.side];
     // Without spec.pair, the single steps say what a side wants.

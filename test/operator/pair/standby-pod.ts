@@ -22,6 +22,14 @@ export interface Replica {
   revision?: number;
 }
 
+interface Circumstances {
+  /** The storage does not answer. */
+  readonly isBlind: boolean;
+  readonly isSourceStopped: boolean;
+  /** The file with the consent's time. */
+  readonly chosenAt: string | undefined;
+}
+
 /** The revision with which a restore or a promotion of this state begins. */
 export function bumped(
   bucket: Bucket,
@@ -51,7 +59,7 @@ export class StandbyPod {
   async round(
     replica: Replica,
     asked: string,
-    { isBlind = false, isSourceStopped = false },
+    { isBlind, isSourceStopped, chosenAt }: Circumstances,
   ): Promise<void> {
     if (replica.end !== undefined) return;
     if (!isBlind)
@@ -67,7 +75,7 @@ export class StandbyPod {
     const revision = isBlind
       ? held.revision + this.#options.revisionBump
       : bumped(this.#bucket, held, this.#options);
-    if (isBlind || (await this.#promote(held, revision, isForced)))
+    if (isBlind || (await this.#promote(held, { revision, chosenAt }, isForced)))
       Object.assign(replica, { end: "Promoted", revision });
   }
 
@@ -95,9 +103,13 @@ export class StandbyPod {
     return outcome.folder === folder;
   }
 
-  async #promote(held: Archived, revision: number, isForced: boolean): Promise<boolean> {
+  async #promote(
+    held: Archived,
+    { revision, chosenAt }: { revision: number; chosenAt: string | undefined },
+    isForced: boolean,
+  ): Promise<boolean> {
     try {
-      const start = { revision, bump: this.#options.revisionBump };
+      const start = { revision, bump: this.#options.revisionBump, chosenAt };
       this.claimed = await this.#claims?.promote(sourceOf(held), start, isForced);
     } catch (error) {
       if (!isOf(error, ["TurnTaken"])) throw error;

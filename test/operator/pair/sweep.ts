@@ -166,6 +166,25 @@ class Scenario {
       await this.#move(this.#pick([0, 1, 2]));
       pair.bucket.isDown = false;
     },
+    "a claim is killed after its first vote": ({ side }) => this.pair.bucket.killClaim(side),
+    "a promotion waits for the storage, and the source is started by consent later": async () => {
+      const { pair } = this;
+      const source = pair.sites.get(this.#primary);
+      if (source === undefined) return;
+      for (const site of pair.sites.values()) site.isCutOff = true;
+      this.#promote(this.#pick(["promote", "force"]));
+      await this.#move(2);
+      pair.pass(150);
+      adopt(pair, source);
+      await this.#move(6);
+      if (pair.advised(source.side, "force")) this.#give(source.side, "force", [source.side]);
+      await this.#move(6);
+      pair.pass(150);
+      for (const site of pair.sites.values()) {
+        site.isCutOff = this.#pick([true, false]);
+        await this.#move(4);
+      }
+    },
     "minutes pass": () => this.pair.pass(150),
   };
 
@@ -303,6 +322,7 @@ class Scenario {
         for (const { reason } of cluster.status?.problems ?? []) this.met.add(reason);
       this.#followStatus();
     }
+    await pair.rules.checkClaims(pair.bucket);
     assert.ok(pair.isServedBy(this.#primary), `the advice leads nowhere\n${pair.report}`);
     for (const side of sides) pair.site(side).nodeWaitMs = 0;
     this.#isTakerLost = false;

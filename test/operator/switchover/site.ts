@@ -1,6 +1,7 @@
 /** The model of a cluster that can hand over, take over and become a standby, with the commands of its Jobs. */
 import type { HandoverStatus, JobReport, Successor } from "../../../src/backup/index.ts";
 import {
+  annotationConsentTime,
   annotationPromote,
   annotationSource,
   annotationTemplate,
@@ -53,6 +54,7 @@ export class Site extends World {
   isJobOnDeadNode = false;
   /** The content of the standby's promotion file. */
   promote: string | undefined;
+  consentTime: string | undefined;
   /** The revision that the standby has without a handover. */
   replayed = 1;
   successor: Successor | undefined;
@@ -148,9 +150,10 @@ export class Site extends World {
 
   override act(step: Step, version?: string): void {
     if (this.isKilled()) throw new Refused("killed");
-    if (step.kind === "annotatePod")
+    if (step.kind === "annotatePod") {
       this.promote = step.annotations[annotationPromote] ?? undefined;
-    else if (step.kind === "close") {
+      this.consentTime = step.annotations[annotationConsentTime] ?? undefined;
+    } else if (step.kind === "close") {
       if (this.isTooOld || step.after !== this.record.index) throw new Refused("not yet");
       this.setRecord({ phase: "Closed", id: step.id, standby: "" });
     } else if (step.kind === "delete" && step.uid === this.job?.uid)

@@ -90,6 +90,10 @@ export class Pair extends AsyncDisposableStack {
     return this.#side(name, member, [manifest.lineage, ...(manifest.ancestors ?? [])]);
   }
 
+  get consentTimeFile(): string {
+    return join(this.cluster.folder, "consent-time");
+  }
+
   path(name: string, object: string): string {
     return join(this.cluster.directory, name, "archive/handovers", object);
   }
@@ -154,7 +158,11 @@ export class Pair extends AsyncDisposableStack {
       new Standby(
         this.cluster,
         [...seed.flags, ...names, ...bump],
-        { ...this.#storage.env, ...variablesOf(name, seed.member.endpoint) },
+        {
+          ...this.#storage.env,
+          ...variablesOf(name, seed.member.endpoint),
+          [pairVariables.consentTimeFile]: this.consentTimeFile,
+        },
         this.entry,
       ),
     );

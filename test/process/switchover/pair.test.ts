@@ -99,7 +99,11 @@ test("a closed source reopens only if the handover is void, and a standby keeps 
 test("a promotion keeps the source from coming back, and diverged sides wait for a choice", async () => {
   await using pair = new Pair(await startCluster(1));
   await pair.store(pair.first, "k1");
+  const chosenAt = "2026-01-01T00:00:00Z";
+  writeFileSync(pair.consentTimeFile, chosenAt);
   const promoted = await pair.promoted(await pair.follow(there, "Force"));
+  const claim = join(pair.cluster.directory, "_pairs", there, here, "turn-0000000001.json");
+  assert.partialDeepStrictEqual(JSON.parse(readFileSync(claim, "utf8")), { chosenAt });
   await killAt(pair.lookUp(here, "--may-begin"), waiting);
   await pair.store(pair.first, "k-abandoned");
   await lose(pair.first);

@@ -73,6 +73,8 @@ export const annotationOrderedAt = "quoin.dev/ordered-at";
  * downward API, so a promotion needs no restart.
  */
 export const annotationPromote = "quoin.dev/promote";
+/** Beside it, in a pair: when the user asked for the promotion. The standby's claim records that. */
+export const annotationConsentTime = "quoin.dev/consent-time";
 
 export const ports = { client: 2379, peer: 2380, metrics: 2381 } as const;
 export const dataMount = "/var/lib/quoin";

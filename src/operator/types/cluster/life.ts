@@ -35,7 +35,7 @@ export type Life =
 export type HeldEpoch =
   /** It has made no claim, or the CRD does not store one. */
   | { readonly kind: "None" }
-  /** The members serve by the user's consent since `forcedAt`, and have yet to make their claim. */
+  /** The members serve by a consent that the user gave at `forcedAt`, and have yet to make their claim. */
   | { readonly kind: "Forced"; readonly claim: string; readonly forcedAt: string }
   /** A Job has claimed an epoch when it reopened the cluster. The operator has yet to read its number. */
   | { readonly kind: "Unread"; readonly claim: string }

@@ -589,7 +589,7 @@ export interface ClusterEpoch {
   readonly scope?: string;
   /** When the operator last saw the claim succeed. */
   readonly confirmedAt?: string;
-  /** Since when the members serve by a consent. They claim once the storage answers. */
+  /** The time of the consent by which the members serve. They claim once the storage answers. */
   readonly forcedAt?: string;
 }
 
@@ -942,6 +942,14 @@ export interface EtcdClusterStatus {
    * up, or None without a schedule. Only for a column of `kubectl get`.
    */
   readonly backups?: string;
+  /**
+   * The present spec.pair.consent, and when the operator first saw it. Of two sides that were
+   * started by consent, the one with the later consent gets the epoch.
+   */
+  readonly consent?: {
+    readonly value: string;
+    readonly since: string;
+  };
   /**
    * The last values of spec.pair.consent that have matched here, or that may be meant for other
    * members. They cause no warning. The newest first. Absent until spec.pair was first seen.

@@ -33,7 +33,7 @@ export interface ClaimParams {
    * token.
    */
   readonly isAdopted?: boolean;
-  /** When the members began to serve by the user's consent, without a claim (RFC 3339). */
+  /** When the user consented that the members serve without a claim (RFC 3339). */
   readonly forcedAt?: string | undefined;
   /** When the user began their restore in place or recovery, if this side is the primary. */
   readonly chosenAt?: string | undefined;

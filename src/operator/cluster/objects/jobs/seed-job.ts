@@ -5,7 +5,7 @@
  * For a standby, this Job replays the source's log, and runs until the promotion.
  */
 
-import type { WantedAccess } from "../../../../backup/index.ts";
+import { pairVariables, type WantedAccess } from "../../../../backup/index.ts";
 import { assertNever } from "../../../../lib/assert.ts";
 import {
   type BootstrapRestore,
@@ -29,6 +29,7 @@ import {
   memoryForDataMiB,
 } from "../memory.ts";
 import {
+  annotationConsentTime,
   annotationPromote,
   annotationSource,
   annotationTemplate,
@@ -289,18 +290,20 @@ const promotion = { name: "backup-promotion", dir: "/etc/quoin/backup-promotion"
 function asStandby(spec: V1PodSpec, cluster: EtcdCluster): V1PodSpec {
   const { name, dir, file } = promotion;
   const quota = { name: "BACKUP_MEMBER_QUOTA_BYTES", value: String(quotaBytes(cluster)) };
-  const fieldRef = { fieldPath: `metadata.annotations['${annotationPromote}']` };
+  const timeFile = { name: pairVariables.consentTimeFile, value: `${dir}/consent-time` };
+  const item = (path: string, annotation: string) => ({
+    path,
+    fieldRef: { fieldPath: `metadata.annotations['${annotation}']` },
+  });
+  const items = [item(file, annotationPromote), item("consent-time", annotationConsentTime)];
   return {
     ...spec,
     containers: spec.containers.map((container) => ({
       ...container,
-      env: [...(container.env ?? []), quota, ...standbyClaimEnv(cluster)],
+      env: [...(container.env ?? []), quota, timeFile, ...standbyClaimEnv(cluster)],
       volumeMounts: [...(container.volumeMounts ?? []), { name, mountPath: dir, readOnly: true }],
     })),
-    volumes: [
-      ...(spec.volumes ?? []),
-      { name, downwardAPI: { items: [{ path: file, fieldRef }] } },
-    ],
+    volumes: [...(spec.volumes ?? []), { name, downwardAPI: { items } }],
   };
 }
 

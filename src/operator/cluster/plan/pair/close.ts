@@ -35,6 +35,7 @@ import { isBeforeSwitch } from "../facts/phases.ts";
 import { deleteJobStep, hasEnded, type JobRules, syncJob } from "../job.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
 import type { LatchSet, Plan } from "../types.ts";
+import { consentTime } from "./consent-time.ts";
 
 /** The CRD has the same limit. */
 const usedMax = 100;
@@ -70,12 +71,14 @@ function enter(facts: Facts, next: Omit<ClusterHandover, "since">, why: string):
  * it continue without the storage. The number is left out here: `claimLate` repeats the claim with
  * the same ID, and records the answer.
  */
-function reopenedEpoch({ cluster, context, intent, status: { handover } }: Facts): LatchSet {
+function reopenedEpoch(facts: Facts): LatchSet {
+  const { cluster, intent } = facts;
+  const { handover } = facts.status;
   if (intent.kind !== "Pair" || handover?.phase !== "Reopening") return {};
   return {
     turn: {
       claim: reopeningClaimId(cluster, handover),
-      ...(!handover.ifVoided && { forcedAt: context.now }),
+      ...(!handover.ifVoided && { forcedAt: consentTime(facts) }),
     },
   };
 }

@@ -33,6 +33,7 @@ import { importStatus } from "../import/phases.ts";
 import { behindSince } from "../members/behind.ts";
 import { toleratedStorage } from "../members/other-storage.ts";
 import { sicknessOf } from "../members/sick.ts";
+import { consentStatus } from "../pair/consent-time.ts";
 import { settledConsents } from "../pair/consents.ts";
 import { handoverStatus } from "../pair/report.ts";
 import { standbyStatus } from "../pair/standby.ts";
@@ -87,6 +88,7 @@ export function buildStatus(
     progress: _progress,
     waitingSince: _waiting,
     standby: _standby,
+    consent: _consent,
     role: _role,
     afterLoss: _afterLoss,
     emptyStart: _empty,
@@ -136,6 +138,7 @@ export function buildStatus(
     ...importStatus(facts, input.plan),
     ...tlsStatus(facts),
     ...settledConsents(facts),
+    ...consentStatus(facts),
     ...columns(facts, input.plan),
     ...(proven === undefined ? {} : { provenTemplate: proven }),
     whenDeleted: observed.ownsAnyVolume || deletesVolumes(facts.cluster) ? "Delete" : "Retain",
