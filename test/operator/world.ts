@@ -70,6 +70,7 @@ import {
   type Service,
   type StatefulSet,
   type V1PodSpec,
+  controllerRef,
 } from "../../src/operator/types/index.ts";
 import { Surveys } from "./first-start/surveys.ts";
 import { Issuer } from "./tls/issuers.ts";
@@ -644,6 +645,12 @@ export class World {
       case "secret":
         this.#changeSecret(step);
         return;
+      case "adopt": {
+        const secret = step.target === "Secret" ? this.secrets.get(step.name) : undefined;
+        const ownerReferences = [controllerRef(this.cluster)];
+        if (secret) this.putSecret({ ...secret, metadata: { ...secret.metadata, ownerReferences } });
+        return;
+      }
       case "patchVolume": {
         const found = [...this.volumes].find(([, v]) => v.uid === step.uid)?.[1];
         if (found === undefined) throw new Refused("no such volume");

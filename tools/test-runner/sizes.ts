@@ -31,7 +31,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/operator/{auth/plan,conditions,convergence,import/move}.test.ts", "ci"],
   ["test/operator/{life,recovery/recovery,rollout,status/problems}.test.ts", "ci"],
   ["test/operator/pair/upgrade.test.ts", "ci"],
-  ["test/operator/tls/{certificates,switch,waits}.test.ts", "ci"],
+  ["test/operator/tls/{certificates,kept-authority,switch,waits}.test.ts", "ci"],
   ["test/operator/{health,retire,sizes,switchover,waits}/**", "ci"],
   ["test/{plugin,server/boot,server/snapshots}/**", "ci"],
   ["test/server/{apply/reclaimer,cluster,cluster/corruption}.test.ts", "ci"],
@@ -55,7 +55,7 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 
   ["test/process/{backup/restore-access,cluster/quorum-loss,readme}.test.ts", "quick"],
   ["test/process/backup/{copied-snapshot,jobs}.test.ts", "ci"],
-  ["test/process/cluster/{fake-members,first-auth,mixed-cluster,paused-leader}.test.ts", "ci"],
+  ["test/process/cluster/{fake-members,first-auth,kept-authority,mixed-cluster,paused-leader}.test.ts", "ci"],
   ["test/process/cluster/{sick,three-members,upgrade}.test.ts", "ci"],
   ["test/process/disk/{damage,defrag,moved-folders,read-ahead}.test.ts", "ci"],
   ["test/process/{archive/page,start-stop/systemd-page,switchover/page}.test.ts", "ci"],

@@ -1,13 +1,24 @@
 // Tests certificates on a real API server, with the permissions of install.yaml.
 
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
+import { root } from "../../../rigs/checkout.ts";
+import { admin } from "../../../rigs/kube/api-server.ts";
+import { pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
+import { labelCluster } from "../../../src/operator/cluster/objects/index.ts";
+import { kubectl } from "../rig/deletions.ts";
 import {
   api,
   edit,
   getCluster,
   make,
+  server,
   settled,
+  wake,
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
@@ -51,6 +62,50 @@ test("a cluster has authorities and certificates of its own; a deleted one is ma
   });
   assert.ok(isIssuedBy(again, await field("secured-ca", "ca.crt")));
   await api.delete(resources.etcdClusters, "default", "secured");
+});
+
+/** Runs the block of docs/tls.md#keep-the-ca. Resolves to the file that it writes. */
+async function saveAsManualSays(): Promise<string> {
+  const page = readFileSync(join(root, "docs/tls.md"), "utf8");
+  const [, script = ""] = /### Keep the CA\n.*?```sh\n(.*?)```/s.exec(page) ?? [];
+  const env = { PATH: pathWithKubectl, HOME: server.folder, KUBECONFIG: server.kubeconfig(admin) };
+  await promisify(execFile)("bash", ["-eo", "pipefail", "-c", script], { cwd: server.folder, env });
+  return join(server.folder, "vault-ca.yaml");
+}
+
+test("a CA that is kept as the manual says is used before or after the cluster, and outlives it", {
+  skip,
+}, async () => {
+  await using _operator = startOperator();
+  const secret = (name: string) => api.get<Secret>(resources.secrets, "default", name);
+  const create = async (): Promise<void> => {
+    const tls = { client: { mode: "Operator" } };
+    await api.create(resources.etcdClusters, make("vault", { tls }));
+    await settled("vault", 1);
+  };
+  const lose = async (): Promise<void> => {
+    await kubectl("delete", "etcdcluster", "vault", "--cascade=foreground");
+    await kubectl("delete", "pvc", "-l", `${labelCluster}=vault`);
+  };
+  await create();
+  const file = await saveAsManualSays();
+  const kept = await field("vault-ca", "tls.crt");
+  await lose();
+
+  await create();
+  assert.match(await kubectl("replace", "--force", "-f", file), /replaced/);
+  await wake("vault");
+  await until("the kept CA to be trusted", async () =>
+    (await field("vault-server", "ca.crt")).startsWith(kept),
+  );
+  const before = await secret("vault-ca");
+  await lose();
+
+  await create();
+  assert.ok(isIssuedBy(await field("vault-server", "tls.crt"), kept));
+  assert.deepEqual(await secret("vault-ca"), before);
+  await lose();
+  await api.delete(resources.secrets, "default", "vault-ca");
 });
 
 test("a Secret of the same name that is not ours stops the cluster", { skip }, async () => {

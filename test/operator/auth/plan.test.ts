@@ -265,6 +265,16 @@ test("a certificate is renewed while the members are down, and follows them to a
   assert.ok(isIssuedBy(cert(), next.cert));
 });
 
+test("a certificate stays until the members use the CA that has replaced theirs", () => {
+  const world = enabled();
+  const kept = world.newAuthority();
+  world.putSecret("a-ca", world.files(kept, ""));
+  assert.deepEqual(world.run(), []);
+  world.putSecret("a-server", world.files(world.issue(kept, "a-server"), kept.cert));
+  world.run();
+  assert.ok(isIssuedBy(world.field("app-credentials", "tls.crt"), kept.cert));
+});
+
 test("a renewal waits while the members may not trust the new CA yet", () => {
   const world = enabled();
   const next = world.newAuthority();

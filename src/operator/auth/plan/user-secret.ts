@@ -4,7 +4,7 @@ import { createHmac } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { parsePeriod } from "../../../lib/text/duration.ts";
-import { isIssuedBy, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
+import { isIssuedBy, joinBundles, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
 import {
   authoritySecretName,
   certificateDuration,
@@ -261,8 +261,7 @@ function isCurrent(
   const dueAge = membersUseNewestCa ? 2 / 3 : 5 / 6;
   const { notBeforeMs, notAfterMs } = facts;
   if (observed.nowMs >= notBeforeMs + (notAfterMs - notBeforeMs) * dueAge) return false;
-  return isIssuedBy(
-    textOf(live, "tls.crt"),
-    membersUseNewestCa ? newest : textOf(authority, "ca.crt"),
-  );
+  // If the user has replaced the CA's Secret, only the members' Secret lists the former CA.
+  const trusted = joinBundles(newest, textOf(authority, "ca.crt"), textOf(server, "ca.crt"));
+  return isIssuedBy(textOf(live, "tls.crt"), membersUseNewestCa ? newest : trusted);
 }

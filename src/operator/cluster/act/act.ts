@@ -25,6 +25,7 @@ import {
   annotationSize,
   annotationSource,
   inNamespace,
+  hasEarlierOwner,
   isOrphanOf,
   labelCluster,
   labelDetached,
@@ -174,7 +175,7 @@ async function adopt(
   const resource = resourceOf(target);
   const { namespace } = cluster.metadata;
   const live = await api.get(resource, namespace, name, signal);
-  if (live.metadata.uid !== uid || !isOrphanOf(live, cluster)) {
+  if (live.metadata.uid !== uid || !(isOrphanOf(live, cluster) || hasEarlierOwner(live, cluster))) {
     throw new KubeError(409, "Conflict", `${target} ${name} has changed`);
   }
   const ownerReferences = [controllerRef(cluster)];

@@ -92,6 +92,9 @@ export type TlsPortName = "client" | "peer";
  */
 export const authoritySecretName = (cluster: string, portName: TlsPortName): string =>
   portName === "client" ? `${cluster}-ca` : `${cluster}-peer-ca`;
+/** The common name of that CA. A kept CA is recognised by it, so it must never change. */
+export const authorityCommonName = (cluster: string, portName: TlsPortName): string =>
+  `${cluster} etcd ${portName} authority`;
 export const volumeName = (member: string): string => `data-${member}`;
 export const podName = (member: string): string => `${member}-0`;
 export const seedJobName = (member: string): string => `${member}-init`;
@@ -153,6 +156,16 @@ export const isOrphanOf = (
   metadata.labels[labelManagedBy] === fieldManager &&
   metadata.deletionTimestamp === undefined &&
   (metadata.ownerReferences ?? []).length === 0;
+
+/** Whether the object's controller is an EtcdCluster of this name that no longer exists. */
+export const hasEarlierOwner = ({ metadata }: KubeObject, cluster: EtcdCluster): boolean =>
+  (metadata.ownerReferences ?? []).some(
+    ({ controller, kind, name, uid }) =>
+      controller === true &&
+      kind === "EtcdCluster" &&
+      name === cluster.metadata.name &&
+      uid !== cluster.metadata.uid,
+  );
 
 export const memberLabels = (cluster: EtcdCluster, member: string): Labels => ({
   ...clusterLabels(cluster),

@@ -21,9 +21,11 @@ import {
   allCertificateSources,
   annotationLeaf,
   annotationTrustedSince,
+  authorityCommonName,
   authoritySecretName,
   clientSecretName,
   clientSourceName,
+  hasEarlierOwner,
   hasExtraKeys,
   hasTls,
   isOrphanOf,
@@ -50,6 +52,13 @@ export interface ObservedSecret {
   readonly controller?: string;
   /** An earlier EtcdCluster of this name has left it without an owner. */
   readonly orphan?: boolean;
+  /** It names a deleted EtcdCluster of this name as its owner, so Kubernetes is about to delete it. */
+  readonly hasEarlierOwner?: boolean;
+  /**
+   * It is a CA's Secret that this cluster does not control, and holds a CA that the operator has
+   * made for this name and port.
+   */
+  readonly isKeptAuthority?: boolean;
   /** Describes tls.crt. Absent unless tls.crt and tls.key are readable and match. */
   readonly certificate?: CertificateFacts;
   /** The content of tls.crt, if `certificate` is set. */
@@ -62,8 +71,8 @@ export interface ObservedSecret {
   readonly trustedCount: number;
   /** When ca.crt last changed. Known only for Secrets that the operator writes. */
   readonly trustedSinceMs?: number;
-  /** Fingerprint of the signing CA, if that CA is in one of the cluster's CA Secrets. */
-  readonly issuer?: string;
+  /** The signing CA, if that CA is in one of the cluster's CA Secrets. */
+  readonly issuer?: CertificateFacts;
   /**
    * The `leafDigest` of the names and the duration that the operator issued the certificate with.
    */
@@ -154,13 +163,41 @@ export function reduceSecrets(
   cluster: EtcdCluster,
   secrets: readonly Secret[],
 ): Map<string, ObservedSecret> {
-  const { name } = cluster.metadata;
-  const names = [authoritySecretName(name, "client"), authoritySecretName(name, "peer")];
   const authorities = secrets
-    .filter((it) => names.includes(it.metadata.name))
-    .map((it) => textOf(it, "ca.crt"))
+    .filter((it) => authorityPort(cluster, it) !== undefined)
+    .map((it) => trustedIn(cluster, it))
     .join("");
   return new Map(secrets.map((it) => [it.metadata.name, reduceSecret(cluster, it, authorities)]));
+}
+
+/** The port whose CA belongs into this Secret. */
+const authorityPort = ({ metadata }: EtcdCluster, secret: Secret): TlsPortName | undefined =>
+  (["client", "peer"] as const).find(
+    (it) => authoritySecretName(metadata.name, it) === secret.metadata.name,
+  );
+
+/** A CA comes first in its own list, also if its Secret was made again without ca.crt. */
+function trustedIn(cluster: EtcdCluster, secret: Secret): string {
+  const listed = splitBundle(textOf(secret, "ca.crt")).join("");
+  const [own = ""] = splitBundle(textOf(secret, "tls.crt"));
+  const isAuthority = authorityPort(cluster, secret) !== undefined && readOrUndefined(own);
+  return isAuthority ? joinBundles(own, listed) : listed;
+}
+
+/**
+ * Only the certificate can tell, because a user may keep nothing but the data. Any other CA of the
+ * Secret's name would admit clients that were never meant for this cluster.
+ */
+function isKeptAuthority(cluster: EtcdCluster, secret: Secret): boolean {
+  const { name, uid = "" } = cluster.metadata;
+  const portName = authorityPort(cluster, secret);
+  if (portName === undefined || isControlledBy(secret, uid)) return false;
+  const certificate = readOrUndefined(textOf(secret, "tls.crt"));
+  return (
+    secret.metadata.deletionTimestamp === undefined &&
+    certificate?.isAuthority === true &&
+    certificate.commonName === authorityCommonName(name, portName)
+  );
 }
 
 function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string): ObservedSecret {
@@ -171,7 +208,7 @@ function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
   const controller = controllerOf(secret);
   const issuedForDigest = annotations[annotationLeaf];
   const sinceMs = Date.parse(annotations[annotationTrustedSince] ?? "");
-  const trusted = splitBundle(textOf(secret, "ca.crt"));
+  const trusted = splitBundle(trustedIn(cluster, secret));
   return {
     name,
     uid,
@@ -181,6 +218,8 @@ function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
     marks: { labels, annotations },
     hasExtraKeys: hasExtraKeys(secret, cluster.spec.clientSecretTemplate),
     orphan: isOrphanOf(secret, cluster),
+    hasEarlierOwner: hasEarlierOwner(secret, cluster),
+    isKeptAuthority: isKeptAuthority(cluster, secret),
     trusted: trusted.join(""),
     trustedCount: trusted.length,
     ...(Number.isNaN(sinceMs) ? {} : { trustedSinceMs: sinceMs }),
@@ -189,6 +228,14 @@ function reduceSecret(cluster: EtcdCluster, secret: Secret, authorities: string)
     ...(signer ? { issuer: signer } : {}),
     ...(issuedForDigest ? { issuedForDigest } : {}),
   };
+}
+
+function readOrUndefined(cert: string): CertificateFacts | undefined {
+  try {
+    return readCertificate(cert);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Undefined for an unreadable or mismatched pair, which is treated as missing. */
@@ -200,10 +247,10 @@ function factsOf(cert: string, key: string): CertificateFacts | undefined {
   }
 }
 
-function issuerOf(cert: string, authorities: string): string | undefined {
+function issuerOf(cert: string, authorities: string): CertificateFacts | undefined {
   try {
     const found = splitBundle(authorities).find((authority) => isIssuedBy(cert, authority));
-    return found && readCertificate(found).fingerprint;
+    return found === undefined ? undefined : readCertificate(found);
   } catch {
     return undefined;
   }

@@ -32,20 +32,25 @@ interface NamedObject {
   readonly controlled: boolean;
   readonly controller?: string | undefined;
   readonly orphan?: boolean;
+  readonly isKeptAuthority?: boolean;
 }
 
 /**
  * Stops at an object that has one of the cluster's names, but is not controlled by it. With
  * `existingVolumes: Adopt`, the orphans of an earlier EtcdCluster of this name are adopted instead.
+ * A kept CA is no conflict (tls/DESIGN.md#a-kept-ca).
  */
 export function conflicts(facts: Facts): Plan | undefined {
   const mayAdopt = facts.cluster.spec.bootstrap?.existingVolumes === "Adopt";
-  const found = namedObjects(facts).filter((object) => !object.controlled);
+  const found = namedObjects(facts).filter(
+    ({ controlled, isKeptAuthority, orphan }) =>
+      !controlled && (!isKeptAuthority || (orphan && mayAdopt)),
+  );
   const foreign = found.find((object) => object.orphan !== true);
   if (foreign !== undefined) return nameConflict(foreign.kind, foreign.name, foreign.controller);
   const [orphan] = found;
-  if (orphan === undefined) return undefined;
-  const { kind, name, uid } = orphan;
+  if (orphan === undefined) return rescueAuthority(facts);
+  const { kind, name } = orphan;
   if (!mayAdopt) {
     const { message } = explain(
       `${kind} ${name} was left by an earlier EtcdCluster of this name`,
@@ -56,11 +61,16 @@ export function conflicts(facts: Facts): Plan | undefined {
   }
   // Adopt nothing until the volumes have shown which cluster this is (its --initial-cluster-token).
   if (facts.life.kind === "New") return undefined;
-  return stepPlan(
-    { kind: "adopt", target: kind, name, uid },
-    "Adopting",
-    `adopting ${kind} ${name}`,
-  );
+  return adopt(orphan);
+}
+
+const adopt = ({ kind, name, uid }: NamedObject): Plan =>
+  stepPlan({ kind: "adopt", target: kind, name, uid }, "Adopting", `adopting ${kind} ${name}`);
+
+/** Adopts a CA that was saved with its owner, if Kubernetes has not yet deleted it for that. */
+function rescueAuthority(facts: Facts): Plan | undefined {
+  const secret = ownSecrets(facts).find((it) => it.isKeptAuthority && it.hasEarlierOwner);
+  return secret && adopt({ ...secret, kind: "Secret" });
 }
 
 function namedObjects(facts: Facts): NamedObject[] {

@@ -1,5 +1,6 @@
 /** Judges the cluster's Secrets with certificates, and whether the operator can ask the members. */
 
+import type { CertificateFacts } from "../../../../pki/index.ts";
 import { hasTls, operatorSecretName } from "../../objects/index.ts";
 import type { ObservedSecret } from "../../observe/index.ts";
 import type { Facts } from "./facts.ts";
@@ -7,6 +8,9 @@ import type { Facts } from "./facts.ts";
 export const nowMs = (facts: Facts): number => Date.parse(facts.context.now);
 export const secretOf = (facts: Facts, name: string): ObservedSecret | undefined =>
   facts.observed.tls?.secrets.get(name);
+
+export const hasExpired = (facts: Facts, { notAfterMs }: CertificateFacts): boolean =>
+  notAfterMs <= nowMs(facts);
 
 /** Why this Secret cannot be used as it is; undefined when it can. */
 export function faultOf(facts: Facts, name: string): string | undefined {
@@ -17,8 +21,10 @@ export function faultOf(facts: Facts, name: string): string | undefined {
   }
   if (live.trusted === "") return `Secret ${name} needs ca.crt, the authorities to trust`;
   const until = new Date(live.certificate.notAfterMs).toISOString();
-  if (live.certificate.notAfterMs <= nowMs(facts))
+  if (hasExpired(facts, live.certificate))
     return `Secret ${name}: its certificate expired at ${until}`;
+  if (live.issuer && hasExpired(facts, live.issuer))
+    return `Secret ${name}: the authority that signed its certificate has expired`;
   return undefined;
 }
 
