@@ -2563,6 +2563,11 @@ spec:
                   properties:
                     kind: {type: string, enum: [Restore, Recovery]}
                     request: {type: string, description: '<namespace>/<name>/<uid> of an EtcdRestore, bootstrap/<digest>, or an incident.'}
+                    usedRestores:
+                      description: Digests of the EtcdRestore names that the restored backup has recorded.
+                      type: array
+                      maxItems: 100
+                      items: {type: string}
                     lineages:
                       description: The lineage of the restored backup, then its ancestors.
                       type: array
@@ -2616,6 +2621,11 @@ spec:
                           completionTime: {type: string, format: date-time}
                           message: {type: string}
                     message: {type: string}
+                inheritedRestores:
+                  description: Digests of the EtcdRestore names that the data had used before it was restored into this cluster. Those names do not run here.
+                  type: array
+                  maxItems: 100
+                  items: {type: string}
                 failedRestores:
                   description: Restores in place that failed or were rejected. Their names do not run on an EtcdCluster that was created again.
                   type: array

@@ -58,6 +58,8 @@ export interface KeepingOptions {
   readonly ancestors?: readonly string[];
   /** The Kubernetes that the Job runs in, from $BACKUP_SITE. */
   readonly site?: string;
+  /** As in BackupOrigin, from $BACKUP_USED_RESTORES. */
+  readonly usedRestores?: string;
   /** `<namespace>/<name>`, as manifests have it. */
   readonly schedule?: string;
   /** Undefined when no rule is given. */

@@ -140,3 +140,19 @@ test("parseWording() bounds what a pod has sent, and refuses all of it for one m
   ])
     assert.equal(parseWording([], [choice("x", "all"), bad]), undefined, JSON.stringify(bad));
 });
+
+test("a full report gives up its texts before the used names of restores, and then the last names", () => {
+  const usedRestores = Array.from({ length: 100 }, (_, at) => `${100_000_000 + at}`).join(",");
+  const namesWith = (recipientCount: number): string => {
+    const recipients = Array.from({ length: recipientCount }, () => "k".repeat(62));
+    const ancestors = Array.from({ length: 16 }, (_, at) => `${at}`.padEnd(32, "a"));
+    const origin = { sequence: 1, usedRestores };
+    const manifest = madeManifest(0, { ancestors, origin, encryption: { recipients } });
+    const text = encodeWithFacts({ ...report("m".repeat(5000)), warning: "w".repeat(5000), manifest });
+    assert.ok(Buffer.byteLength(text) <= reportBytesMax);
+    return parseJobReport(text)?.manifest?.origin?.usedRestores ?? "";
+  };
+  assert.equal(namesWith(8), usedRestores);
+  const fewer = namesWith(25);
+  assert.ok(fewer.length > 0 && usedRestores.startsWith(`${fewer},`));
+});

@@ -79,6 +79,7 @@ export const originShape: Check = absentOr(
     site: absentOr(text),
     address: absentOr(text),
     pausesHours: absentOr(listOf(count)),
+    usedRestores: absentOr(text),
     entry: absentOr(
       objectOf({
         index: count,

@@ -44,7 +44,7 @@ export interface Identified {
   readonly labels: Labels & { readonly schedule?: string };
   readonly origin: Pick<
     BackupOrigin,
-    "identity" | "line" | "places" | "site" | "address" | "pausesHours"
+    "identity" | "line" | "places" | "site" | "address" | "pausesHours" | "usedRestores"
   >;
   /** Why the line is not known. */
   readonly problem?: string;
@@ -66,7 +66,8 @@ export async function identify(
   connection: ClusterConnection,
   mayContinue = false,
 ): Promise<Identified> {
-  let origin: Identified["origin"] = options.site === undefined ? {} : { site: options.site };
+  const { site, usedRestores } = options;
+  let origin: Identified["origin"] = { ...(site && { site }), ...(usedRestores && { usedRestores }) };
   try {
     const { address, ...own } = await describe(options, connection);
     const { identity, addressHashes } = own;

@@ -202,7 +202,7 @@ test("a request that was left in Git does not overtake a new cluster's search fo
   const old = request({ source: { location: { ...storage, key: "old.db" } } });
   for (const [status, wanted] of [
     [{ seed: "a" }, /^Rejected .* spec.bootstrap.restore is under way/],
-    [{ seed: "a", startedEmpty: "bootstrap/1" }, /^PreFlight found/],
+    [{ seed: "a", startedEmpty: "bootstrap/1" }, /^PreFlight waiting for EtcdCluster/],
     [{ seed: "a", clusterID: "c1" }, /^PreFlight found/],
     [{}, /^PreFlight found/],
   ] as const) {

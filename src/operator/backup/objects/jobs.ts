@@ -20,6 +20,7 @@ import {
   scratch,
   siteEnv,
   storageAccess,
+  usedRestoresEnv,
   userEnv,
 } from "../../cluster/objects/index.ts";
 import {
@@ -115,7 +116,7 @@ export function saveCommand(
     storageAccess(options.destination),
     keyAccess(options.encryption, "write"),
     {
-      env: [...userEnv(cluster), ...ancestorsEnv(cluster), ...windowEnv(schedule?.window)],
+      env: [...userEnv(cluster), ...ancestorsEnv(cluster), ...usedRestoresEnv(cluster), ...windowEnv(schedule?.window)],
       volumes: files.volumes,
       volumeMounts: files.volumeMounts,
     },

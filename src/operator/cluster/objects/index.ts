@@ -32,3 +32,4 @@ export * from "./set-record.ts";
 export * from "./storage-access.ts";
 export * from "./tls.ts";
 export * from "./tls-ports.ts";
+export * from "./used-restores.ts";

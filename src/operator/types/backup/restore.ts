@@ -43,7 +43,7 @@ export function areUsersPending(status: EtcdClusterStatus | undefined, nowMs: nu
 }
 
 /** How many past restores are remembered. Users start each one, so there are few. */
-const restoresMax = 100;
+export const restoresMax = 100;
 
 /** One entry for each name, newest first. If a name repeats, its first entry in `all` wins. */
 export const mergeRestores = <T extends PastRestore>(all: readonly T[]): T[] =>

@@ -755,6 +755,8 @@ export interface Transition {
   readonly kind: "Restore" | "Recovery";
   /** <namespace>/<name>/<uid> of an EtcdRestore, bootstrap/<digest>, or an incident. */
   readonly request: string;
+  /** Digests of the EtcdRestore names that the restored backup has recorded. */
+  readonly usedRestores?: readonly string[];
   /**
    * The lineage of the restored backup, then its ancestors. Complete once the seed has its data.
    */
@@ -1127,6 +1129,11 @@ export interface EtcdClusterStatus {
   readonly import?: ImportStatus;
   /** The running restore or quorum recovery, or the last one that ended. */
   readonly transition?: Transition;
+  /**
+   * Digests of the EtcdRestore names that the data had used before it was restored into this
+   * cluster. Those names do not run here.
+   */
+  readonly inheritedRestores?: readonly string[];
   /**
    * Restores in place that failed or were rejected. Their names do not run on an EtcdCluster that
    * was created again.
