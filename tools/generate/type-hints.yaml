@@ -286,7 +286,7 @@ fields:
   status.reverify: {name: ReverifyStatus, required: [startTime, passed, damaged, damagedKeys]}
   status.copy: {name: CopyStatus, required: [jobUID, digest, endTime, message, consecutiveFailures]}
   copy.digest: {note: The backup counts by its UID. A new Job is due when the digest changes.}
-  status.extra: {name: ExtraStatus, required: [clusterID, destination]}
+  status.extra: {name: ExtraStatus, required: [clusterID, storage]}
   extra.due: {name: DueBackup, required: [cause, since, backup, failures]}
   due.cause: {type: '"Immediate" | "Restored" | "Moved" | "Woken"'}
   status.archive: {type: ArchiveStatus}

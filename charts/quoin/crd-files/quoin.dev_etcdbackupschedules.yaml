@@ -1089,7 +1089,7 @@ spec:
                   type: object
                   properties:
                     clusterID: {type: string}
-                    destination: {type: string, description: "A digest of the storage's address."}
+                    storage: {type: string, description: "A digest of the destination's address."}
                     hibernated: {type: boolean}
                     due:
                       description: The backup that the schedule owes. Absent once it or a later one has succeeded.

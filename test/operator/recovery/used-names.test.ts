@@ -89,7 +89,7 @@ function outcome(cluster: EtcdCluster, name: string, more: Partial<EtcdRestore> 
     spec: { mode: "InPlace", clusterRef: { name: cluster.metadata.name }, source },
     ...more,
   };
-  const { location = source.location } = restore.spec.source;
+  const location = { key: "", ...restore.spec.source.location };
   const resolution = { kind: "found", source: { location, uri: "pvc://backups/1" } } as const;
   const { status } = planRestore({ restore, cluster, resolution, now });
   if (status.source !== undefined) return "Runs";

@@ -161,9 +161,6 @@ export type EtcdBackup_status_conditions = NoMismatch<Mismatch<Condition<"backup
   readonly lastTransitionTime: string;
 }>>;
 
-/** EtcdBackupSchedule.status.extra.destination */
-export type EtcdBackupSchedule_status_extra_destination = NoMismatch<Mismatch<BackupDestination, string>>;
-
 /** EtcdBackupSchedule.status.extra.due.cause */
 export type EtcdBackupSchedule_status_extra_due_cause = NoMismatch<Mismatch<"Immediate" | "Restored" | "Moved" | "Woken", string>>;
 

@@ -54,7 +54,7 @@ function nextStatus(observed: ObservedSchedule): ExtraStatus | undefined {
   if (cluster === undefined || whyNoBackupYet(cluster) !== undefined) return old;
   const seen: ExtraStatus = {
     clusterID: cluster.status?.clusterID ?? old?.clusterID ?? "",
-    destination: destinationDigest(schedule.spec.destination),
+    storage: destinationDigest(schedule.spec.destination),
     ...(isHibernatedOrWaking(cluster) && { hibernated: true }),
   };
   const cause = causeOf(observed, cluster, seen);
@@ -80,7 +80,7 @@ function causeOf(
   if (isNew && spec.immediate === true && spec.suspend !== true) return "Immediate";
   if (isNew) return isRestored(cluster) ? "Restored" : undefined;
   const before = status?.extra ?? lastBackedUp(observed) ?? seen;
-  if (before.destination !== seen.destination) return "Moved";
+  if (before.storage !== seen.storage) return "Moved";
   if (before.clusterID !== seen.clusterID && isRestored(cluster)) return "Restored";
   const hasWoken = before.hibernated === true && !seen.hibernated && before.due === undefined;
   return hasWoken && backupState(observed).isRpoExceeded ? "Woken" : undefined;
@@ -91,7 +91,7 @@ function lastBackedUp({ backups }: ObservedSchedule): ExtraStatus | undefined {
   const last = backups.toSorted(byStart).find((it) => it.status?.phase === "Succeeded");
   const clusterID = last?.status?.artifact?.clusterID;
   if (last === undefined || clusterID === undefined) return undefined;
-  return { clusterID, destination: destinationDigest(last.spec.destination) };
+  return { clusterID, storage: destinationDigest(last.spec.destination) };
 }
 
 /**
@@ -112,7 +112,7 @@ function stillDue(
 ): DueBackup | undefined {
   const isLater = (backup: EtcdBackup): boolean =>
     backup.status?.artifact?.clusterID === seen.clusterID &&
-    destinationDigest(backup.spec.destination) === seen.destination &&
+    destinationDigest(backup.spec.destination) === seen.storage &&
     startOf(backup) >= Date.parse(due.since);
   const tried = backups.find((it) => it.metadata.name === due.backup);
   const isDone = backups

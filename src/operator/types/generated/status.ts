@@ -3,7 +3,6 @@
 
 import type {
   ArchivePoint,
-  BackupDestination,
   BackupSizes,
   DataMark,
   Lock,
@@ -176,8 +175,8 @@ export interface DueBackup {
  */
 export interface ExtraStatus {
   readonly clusterID: string;
-  /** A digest of the storage's address. */
-  readonly destination: BackupDestination;
+  /** A digest of the destination's address. */
+  readonly storage: string;
   readonly hibernated?: boolean;
   /** The backup that the schedule owes. Absent once it or a later one has succeeded. */
   readonly due?: DueBackup;
