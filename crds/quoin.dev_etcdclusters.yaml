@@ -2213,6 +2213,15 @@ spec:
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "Unused. Earlier operators have set it."}
                 site: {type: string, description: "Identifies this Kubernetes by a hash of its API server's CA. The cluster's backups record it."}
+                dataOrigin:
+                  description: The restore, promotion or recovery that made the present members. Absent if they began in another way.
+                  type: object
+                  properties:
+                    token: {type: string, description: The clusterToken of those members.}
+                    kind: {type: string, description: "Backup, Archive, Promotion or Recovery."}
+                    time: {type: string, format: date-time, description: When their first member began to serve.}
+                    from: {type: string, description: "The backup's key, the cluster of the archive, or the member whose disk was kept."}
+                    stateTime: {type: string, format: date-time, description: "The time of the restored state, if it is known."}
                 afterLoss:
                   description: What the same manifests and Secrets would give if the namespace were lost now.
                   type: object
@@ -2224,6 +2233,7 @@ spec:
                       type: string
                     reason: {type: string, description: Names the cause of any outcome but Newest.}
                     message: {type: string, description: Says the same in words.}
+                    folder: {type: string, description: Where the newest state is. Set only for Newest.}
                     problem:
                       description: What you can mend today, and how. While it is set, BackupReady of the cluster's schedules is False.
                       type: string

@@ -153,6 +153,8 @@ fields:
   firstSource: {note: It is the port's first source.}
   refusedPlaintext: {type: boolean | undefined, note: "If allowPlaintext is omitted, plain text then stays refused."}
   status.plainClients: {name: PlainClients, required: [count, addresses]}
+  status.dataOrigin: {name: DataOrigin, required: [token, kind, time]}
+  dataOrigin.kind: {enum: [Backup, Archive, Promotion, Recovery]}
   status.afterLoss: {name: AfterLoss, required: [outcome, message]}
   afterLoss.outcome: {enum: [Newest, Waits, Empty, Older]}
   afterLoss.reason:

@@ -64,7 +64,8 @@ test("status.stored has what the newest backup's report knows, and outlives its 
 test("status.stored says why a restore would not take the newest backup", () => {
   const { verified: _, ...manifest } = records.manifest();
   const problemOf = (change: Partial<JobReport>) =>
-    planSchedule(observedWith({}, {}, [backupOf({ ...records.success(), ...change })])).status.stored?.problem;
+    planSchedule(observedWith({}, {}, [backupOf({ ...records.success(), ...change })])).status
+      .stored?.problem;
   assert.equal(problemOf({ outlook: "Newest" }), undefined);
   assert.equal(problemOf({ outlook: "Other" }), "Ambiguous");
   assert.equal(problemOf({ manifest, outlook: "Unchecked" }), "Unverified");
@@ -78,15 +79,24 @@ test("status.stored has no time while the archive grows, and gets one when it st
   assert.deepEqual(stored, { folder, history: "h1", lineage: "lin" });
   const stopped = observedWith({}, { archive, stored });
   assert.deepEqual(storedStatus(stopped, backup, false), { ...stored, time: ago(0.5) });
-  const moved = observedWith({ continuous: {}, destination: { s3: { bucket: "new" } } }, { archive, stored });
+  const moved = observedWith(
+    { continuous: {}, destination: { s3: { bucket: "new" } } },
+    { archive, stored },
+  );
   assert.equal(storedStatus(moved, undefined, true)?.folder, folder);
-  const shared = observedWith({ continuous: {} }, { archive: { ...archive, hasRestoreProblem: true } });
+  const shared = observedWith(
+    { continuous: {} },
+    { archive: { ...archive, hasRestoreProblem: true } },
+  );
   assert.equal(storedStatus(shared, backup, true)?.problem, "Ambiguous");
 });
 
 test("a problem of the prediction ends BackupReady, unless the backups have one of their own", () => {
   const readiness = (afterLoss: AfterLoss, backups = [records.done("night", 1, "verified")]) => {
-    const plan = planSchedule({ ...observedWith({}, {}, backups), cluster: cluster({ afterLoss }) });
+    const plan = planSchedule({
+      ...observedWith({}, {}, backups),
+      cluster: cluster({ afterLoss }),
+    });
     const { status, reason } = conditionOf(plan, "BackupReady") ?? {};
     return `${status} ${reason}`;
   };
@@ -109,12 +119,20 @@ test("the named Secrets are read once in five minutes, and only their public key
     get: (_resource, _namespace, name) => {
       reads++;
       const status = name === "ca" ? 403 : 404;
-      return all[name] ? Promise.resolve(all[name] as never) : Promise.reject(new KubeError(status, "", "no"));
+      return all[name]
+        ? Promise.resolve(all[name] as never)
+        : Promise.reject(new KubeError(status, "", "no"));
     },
   });
   const s3 = { bucket: "b", credentialsSecretRef: { name: "s3" }, caSecretRef: { name: "ca" } };
-  const schedules = [schedule({ destination: { s3 }, encryption: { identitySecretRef: { name: "key" } } })];
-  const spec = { ...cluster().spec, auth: { secretRef: { name: "pw" } }, bootstrap: { restore: { source: {} } } };
+  const schedules = [
+    schedule({ destination: { s3 }, encryption: { identitySecretRef: { name: "key" } } }),
+  ];
+  const spec = {
+    ...cluster().spec,
+    auth: { secretRef: { name: "pw" } },
+    bootstrap: { restore: { source: {} } },
+  };
   const context = { clock: { nowMs: () => nowMs } as Clock, signal: new AbortController().signal };
   const observe = (atMs: number, problem?: string) => {
     nowMs = atMs;

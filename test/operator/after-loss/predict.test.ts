@@ -36,7 +36,12 @@ function nightly(
 function archiving(spec: Partial<EtcdBackupScheduleSpec> = {}): EtcdBackupSchedule {
   const made = schedule({ ...spec, continuous: {} });
   const folder = folderName(made.spec.destination, "shop/demo");
-  const stored = { folder, history: "h1", lineage: "lin", encrypted: spec.encryption !== undefined };
+  const stored = {
+    folder,
+    history: "h1",
+    lineage: "lin",
+    encrypted: spec.encryption !== undefined,
+  };
   return { ...made, status: { stored } };
 }
 
@@ -68,14 +73,23 @@ function summary(facts: LossFacts): string {
 }
 
 const secrets = (all: Record<string, NamedSecret>) => new Map(Object.entries(all));
-const holding = (...keys: string[]): NamedSecret => ({ kind: "Given", publicKeys: { identity: keys } });
+const holding = (...keys: string[]): NamedSecret => ({
+  kind: "Given",
+  publicKeys: { identity: keys },
+});
 const withKey = { encryption: { identitySecretRef: { name: "key" } } };
 const sealed = { encrypted: true, recipients: ["age1old"] };
 const volume = { destination: { pvc: { claimName: "backups" } } };
 const second = (hours: number, spec: Partial<EtcdBackupScheduleSpec> = {}) =>
-  nightly({ destination: bucket("q"), ...spec }, { time: ago(hours), revision: 12 - hours }, "second");
+  nightly(
+    { destination: bucket("q"), ...spec },
+    { time: ago(hours), revision: 12 - hours },
+    "second",
+  );
 const moved = nightly({ destination: bucket("new") }, { folder: "s3://b/p/shop/demo" });
-const withLogin = { destination: { s3: { ...bucket("p").s3, credentialsSecretRef: { name: "s3" } } } };
+const withLogin = {
+  destination: { s3: { ...bucket("p").s3, credentialsSecretRef: { name: "s3" } } },
+};
 const confinement = { clusterIssuers: [], serviceTypes: [], importHosts: [] };
 const issuerRef = { kind: "ClusterIssuer", name: "corp" };
 const pair = { sides: ["shop/demo", "far/demo"], primary: "shop/demo" };
@@ -87,11 +101,17 @@ const cases: Record<string, readonly [Case, string]> = {
   "no schedule": [{ spec: {}, schedules: [] }, "Empty NoSchedule"],
   "a restore without a schedule": [{ schedules: [] }, "Waits NoSchedule"],
   "only a volume": [{ schedules: [nightly(volume)] }, "Waits OnlyVolumes"],
-  "only a volume, and no bootstrap": [{ spec: {}, schedules: [nightly(volume)] }, "Empty OnlyVolumes"],
+  "only a volume, and no bootstrap": [
+    { spec: {}, schedules: [nightly(volume)] },
+    "Empty OnlyVolumes",
+  ],
   "a volume beside a bucket": [{ schedules: [nightly(), second(1, volume)] }, "Newest"],
   "no bootstrap": [{ spec: {} }, "Waits NoBootstrap"],
   "nothing stored": [{ schedules: [nightly({}, null)] }, "Empty NothingStored"],
-  "Wait with nothing stored": [{ spec: from({}), schedules: [nightly({}, null)] }, "Waits NothingStored"],
+  "Wait with nothing stored": [
+    { spec: from({}), schedules: [nightly({}, null)] },
+    "Waits NothingStored",
+  ],
   "a restored cluster before its first backup": [
     {
       schedules: [nightly({}, null)],
@@ -100,7 +120,7 @@ const cases: Record<string, readonly [Case, string]> = {
         transition: {
           kind: "Restore",
           phase: "Completed",
-          phases: [],
+          phases: [{ phase: "Growing", startTime: ago(1) }],
           token: "lin",
           seed: "demo-a",
           restore: { source: { location: { ...bucket("p"), key } } },
@@ -109,23 +129,54 @@ const cases: Record<string, readonly [Case, string]> = {
     },
     "Newest",
   ],
+  "earlier data in a later schedule's folder": [
+    {
+      schedules: [nightly(), nightly({ destination: bucket("q") }, null, "second")],
+      status: {
+        guard: {
+          surveys: [
+            {
+              uri: "s3://b/q/shop/demo",
+              time: ago(1),
+              job: "j",
+              digest: "d",
+              heads: [{ lineage: "earlier", revision: 3, time: ago(90), key }],
+            },
+          ],
+        },
+      },
+    },
+    "Waits AmbiguousSource problem",
+  ],
   "the schedule's location": [{ spec: from({ location: bucket("p") }) }, "Newest"],
   "the schedule's name": [{ spec: from({ scheduleRef: { name: "nightly" } }) }, "Newest"],
-  "the cluster's lineage": [{ spec: from({ location: { ...bucket("p"), lineage: "lin" } }) }, "Newest"],
+  "the cluster's lineage": [
+    { spec: from({ location: { ...bucket("p"), lineage: "lin" } }) },
+    "Newest",
+  ],
   "another location": [{ spec: from({ location: bucket("old") }) }, leftover],
   "another lineage": [{ spec: from({ location: { ...bucket("p"), lineage: "x" } }) }, leftover],
   "another cluster": [{ spec: from({ location: { ...bucket("p"), cluster: "a/b" } }) }, leftover],
   "a migration's key": [{ spec: from({ location: { ...bucket("p"), key: "etcd.db" } }) }, leftover],
   "a migration's key before the first backup": [
-    { spec: from({ location: { ...bucket("p"), key: "etcd.db" } }), schedules: [nightly({}, null)] },
+    {
+      spec: from({ location: { ...bucket("p"), key: "etcd.db" } }),
+      schedules: [nightly({}, null)],
+    },
     "Older LeftoverSource problem",
   ],
-  "the newest backup's key": [{ spec: from({ location: { ...bucket("p"), key } }) }, "Newest problem"],
+  "the newest backup's key": [
+    { spec: from({ location: { ...bucket("p"), key } }) },
+    "Newest problem",
+  ],
   "a history": [{ spec: from({ history: "h0" }), schedules: [archiving()] }, leftover],
   "a target": [{ spec: from({ targetTime: ago(9) }), schedules: [archiving()] }, leftover],
   "a backupRef": [{ spec: from({ backupRef: { name: "one" } }) }, leftover],
   "a deleted schedule's name": [{ spec: from({ scheduleRef: { name: "gone" } }) }, leftover],
-  "an import": [{ spec: { bootstrap: { import: { endpoints: ["http://old:2379"] } } } }, "Waits Import problem"],
+  "an import": [
+    { spec: { bootstrap: { import: { endpoints: ["http://old:2379"] } } } },
+    "Waits Import problem",
+  ],
   "several schedules": [{ schedules: [nightly(), second(1)] }, "Newest"],
   "a location beside a newer schedule": [
     { spec: from({ location: bucket("p") }), schedules: [nightly(), second(1)] },
@@ -140,7 +191,10 @@ const cases: Record<string, readonly [Case, string]> = {
     "Newest",
   ],
   "a new destination": [{ schedules: [moved] }, "Empty NewDestination"],
-  "a new destination beside an older backup": [{ schedules: [moved, second(9)] }, "Older NewDestination"],
+  "a new destination beside an older backup": [
+    { schedules: [moved, second(9)] },
+    "Older NewDestination",
+  ],
   "a new destination, and the old location": [
     { spec: from({ location: bucket("p") }), schedules: [moved] },
     "Newest problem",
@@ -158,11 +212,18 @@ const cases: Record<string, readonly [Case, string]> = {
     "Waits PublicKeysOnly",
   ],
   "the schedule's key": [
-    { schedules: [nightly(withKey, sealed)], secrets: secrets({ key: holding("age1new", "age1old") }) },
+    {
+      schedules: [nightly(withKey, sealed)],
+      secrets: secrets({ key: holding("age1new", "age1old") }),
+    },
     "Newest",
   ],
   "a location that borrows the key": [
-    { spec: from({ location: bucket("p") }), schedules: [nightly(withKey, sealed)], secrets: secrets({ key: holding("age1old") }) },
+    {
+      spec: from({ location: bucket("p") }),
+      schedules: [nightly(withKey, sealed)],
+      secrets: secrets({ key: holding("age1old") }),
+    },
     "Newest",
   ],
   "a replaced key": [
@@ -178,8 +239,14 @@ const cases: Record<string, readonly [Case, string]> = {
     "Waits KeyMissing problem",
   ],
   "removed encryption": [{ schedules: [nightly({}, sealed)] }, "Waits KeyMissing problem"],
-  "a Secret that may not be read": [{ schedules: [nightly(withKey, sealed)], secrets: secrets({}) }, "Newest"],
-  "verify: None": [{ schedules: [nightly({ verify: "None" }, { problem: "Unverified" })] }, "Waits NotVerified problem"],
+  "a Secret that may not be read": [
+    { schedules: [nightly(withKey, sealed)], secrets: secrets({}) },
+    "Newest",
+  ],
+  "verify: None": [
+    { schedules: [nightly({ verify: "None" }, { problem: "Unverified" })] },
+    "Waits NotVerified problem",
+  ],
   "missing credentials": [
     { schedules: [nightly(withLogin)], secrets: secrets({ s3: { kind: "Missing" } }) },
     "Waits SecretMissing problem",
@@ -189,11 +256,17 @@ const cases: Record<string, readonly [Case, string]> = {
     "Waits SecretMissing problem",
   ],
   "a missing certificate": [
-    { spec: { tls: { peer: { mode: "Secret", secretRef: { name: "tls" } } } }, secrets: secrets({ tls: { kind: "Missing" } }) },
+    {
+      spec: { tls: { peer: { mode: "Secret", secretRef: { name: "tls" } } } },
+      secrets: secrets({ tls: { kind: "Missing" } }),
+    },
     "Waits SecretMissing problem",
   ],
   "a generated password": [
-    { spec: { auth: { secretRef: { name: "pw" } } }, secrets: secrets({ pw: { kind: "Generated", owner: "EtcdUser root" } }) },
+    {
+      spec: { auth: { secretRef: { name: "pw" } } },
+      secrets: secrets({ pw: { kind: "Generated", owner: "EtcdUser root" } }),
+    },
     "Waits SecretMissing problem",
   ],
   "an issuer that is not listed": [
@@ -206,14 +279,20 @@ const cases: Record<string, readonly [Case, string]> = {
   ],
   "an old image": [{ spec: { version: "0.15.0" } }, "Waits ImageTooOld problem"],
   "the previous release": [{ spec: { ...restoring(), version: "0.16.0" } }, "Newest"],
-  "a second cluster in the folder": [{ schedules: [nightly({}, { problem: "Ambiguous" })] }, "Waits AmbiguousSource problem"],
+  "a second cluster in the folder": [
+    { schedules: [nightly({}, { problem: "Ambiguous" })] },
+    "Waits AmbiguousSource problem",
+  ],
   "an unrelated cluster in a second folder": [
     { schedules: [second(1), nightly({ suspend: true }, { lineage: "earlier" })] },
     "Waits AmbiguousSource problem",
   ],
   "a rotated CA": [{ status: { site: "rotated" } }, "Waits DataOfOtherSite problem"],
   "a side of a pair": [{ spec: { pair }, schedules: [archiving()] }, "Newest"],
-  "a promoted standby": [{ spec: { bootstrap: { restore: { source: { location: bucket("q") }, standby: {} } } } }, "Waits Standby problem"],
+  "a promoted standby": [
+    { spec: { bootstrap: { restore: { source: { location: bucket("q") }, standby: {} } } } },
+    "Waits Standby problem",
+  ],
 };
 
 for (const [name, [given, expected]] of Object.entries(cases))

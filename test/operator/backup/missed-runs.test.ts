@@ -67,7 +67,10 @@ function reconciled(observed: ObservedSchedule): ObservedSchedule {
   return { ...next, cronJob: buildCronJob(next.schedule, cluster(), "quoin:dev") };
 }
 
-const edited = (old: ObservedSchedule, spec: Partial<EtcdBackupScheduleSpec>): ObservedSchedule => ({
+const edited = (
+  old: ObservedSchedule,
+  spec: Partial<EtcdBackupScheduleSpec>,
+): ObservedSchedule => ({
   ...old,
   schedule: {
     ...old.schedule,

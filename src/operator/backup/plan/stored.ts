@@ -26,7 +26,8 @@ export function storedStatus(
   const isOfOldFolder = old.stored?.folder !== folder && old.stored?.history === archive?.history;
   if (archive !== undefined && !isOfOldFolder) return archive;
   const before = old.stored && { time: old.archive?.completeTime ?? "", ...old.stored };
-  if (backup === undefined || before === undefined) return backup ?? (before?.time ? before : old.stored);
+  if (backup === undefined || before === undefined)
+    return backup ?? (before?.time ? before : old.stored);
   // The old destination's archive may end a moment after the new one's first backup has begun.
   if (before.folder !== backup.folder && before.history !== undefined) return backup;
   // A time from a clock that ran ahead must not hide the later backups.
@@ -41,7 +42,8 @@ function ofBackup(observed: ObservedSchedule, backup: EtcdBackup): StoredStatus 
   const { uri, revision, recipients } = artifact;
   const key = storageKey(destination, uri);
   // A running archiver's log may have covered an unverified backup, and the outlook then says so.
-  const isUsable = (verified !== undefined || outlook === "Newest") && !suspectPredicate(observed)(backup);
+  const isUsable =
+    (verified !== undefined || outlook === "Newest") && !suspectPredicate(observed)(backup);
   const problem = outlook === "Other" ? "Ambiguous" : isUsable ? undefined : "Unverified";
   return {
     folder: folderName(destination, clusterPath(observed.schedule)),

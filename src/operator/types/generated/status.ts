@@ -303,6 +303,23 @@ export interface Survey {
   readonly heads?: readonly StoredHead[];
 }
 
+/**
+ * The restore, promotion or recovery that made the present members. Absent if they began in another
+ * way.
+ */
+export interface DataOrigin {
+  /** The clusterToken of those members. */
+  readonly token: string;
+  /** Backup, Archive, Promotion or Recovery. */
+  readonly kind: "Backup" | "Archive" | "Promotion" | "Recovery";
+  /** When their first member began to serve. */
+  readonly time: string;
+  /** The backup's key, the cluster of the archive, or the member whose disk was kept. */
+  readonly from?: string;
+  /** The time of the restored state, if it is known. */
+  readonly stateTime?: string;
+}
+
 /** What the same manifests and Secrets would give if the namespace were lost now. */
 export interface AfterLoss {
   /**
@@ -315,6 +332,8 @@ export interface AfterLoss {
   readonly reason?: "AmbiguousSource" | "DataOfOtherSite" | "ImageTooOld" | "Import" | "IssuerRefused" | "KeyMissing" | "LeftoverSource" | "NewDestination" | "NoBootstrap" | "NoSchedule" | "NothingStored" | "NotVerified" | "OnlyVolumes" | "PublicKeysOnly" | "SecretMissing" | "Standby";
   /** Says the same in words. */
   readonly message: string;
+  /** Where the newest state is. Set only for Newest. */
+  readonly folder?: string;
   /**
    * What you can mend today, and how. While it is set, BackupReady of the cluster's schedules is
    * False.
@@ -966,6 +985,11 @@ export interface EtcdClusterStatus {
    * Identifies this Kubernetes by a hash of its API server's CA. The cluster's backups record it.
    */
   readonly site?: string;
+  /**
+   * The restore, promotion or recovery that made the present members. Absent if they began in
+   * another way.
+   */
+  readonly dataOrigin?: DataOrigin;
   /** What the same manifests and Secrets would give if the namespace were lost now. */
   readonly afterLoss?: AfterLoss;
   /**

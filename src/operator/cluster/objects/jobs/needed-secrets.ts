@@ -1,8 +1,8 @@
 /** Lists the Secrets that a new cluster with the same manifests would wait for. Pure. */
 import { firstMounts, storageOf } from "../../../../backup/index.ts";
 import type { BackupDestination, EtcdBackupSchedule, EtcdCluster } from "../../../types/index.ts";
-import { borrowedLocation, guardedFolders, lenderOf } from "./folders.ts";
 import { certificateSourceInSpec } from "../tls-ports.ts";
+import { borrowedLocation, guardedFolders, lenderOf } from "./folders.ts";
 
 export interface NeededSecret {
   readonly name: string;

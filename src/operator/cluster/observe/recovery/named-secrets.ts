@@ -56,7 +56,9 @@ export class NamedSecretReader {
     const ofRecipients = schedules.flatMap(
       ({ spec }) => spec.encryption?.recipientsSecretRef?.name ?? [],
     );
-    const names = [...new Set([...neededSecrets(cluster, schedules).map((it) => it.name), ...ofRecipients])];
+    const names = [
+      ...new Set([...neededSecrets(cluster, schedules).map((it) => it.name), ...ofRecipients]),
+    ];
     // A backup for other keys shows that a Secret may have changed.
     const subject = JSON.stringify([names, schedules.map((it) => it.status?.stored?.recipients)]);
     const last = this.#last;

@@ -18,7 +18,11 @@ const mend = (set: Parameters<typeof editRemedy>[0]): Advice =>
   advise`To mend that without a restart, ${editRemedy(set)} in the EtcdCluster and in its manifest`;
 
 /** `isMissing` says that the source would miss the newest state now. */
-export function leftoverSource(facts: LossFacts, restore: BootstrapRestore, isMissing: boolean): Prediction["problem"] {
+export function leftoverSource(
+  facts: LossFacts,
+  restore: BootstrapRestore,
+  isMissing: boolean,
+): Prediction["problem"] {
   const fault = faultOf(facts, restore);
   if (!hasBucket(facts) || (fault === undefined && !isMissing)) return undefined;
   return lossProblem(

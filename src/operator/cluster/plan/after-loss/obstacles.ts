@@ -25,7 +25,10 @@ function oldImage({ cluster, defaultImage }: LossFacts): Prediction | undefined 
 }
 
 /** A grant ends with its EtcdCluster, so a new one gets only what the operator lists. */
-function refusedGrant({ cluster, confinement }: LossFacts, kind: "issuerRef" | "type"): (string | Advice)[] {
+function refusedGrant(
+  { cluster, confinement }: LossFacts,
+  kind: "issuerRef" | "type",
+): (string | Advice)[] {
   const grant = grantsInSpec(cluster).find(
     (it) => it.field.endsWith(`.${kind}`) && !isListed(confinement, it),
   );
@@ -39,13 +42,17 @@ function refusedGrant({ cluster, confinement }: LossFacts, kind: "issuerRef" | "
 
 function refusedIssuer(facts: LossFacts): Prediction | undefined {
   const lines = refusedGrant(facts, "issuerRef");
-  return lines.length === 0 ? undefined : waits("IssuerRefused", "its issuer would be refused", ...lines);
+  return lines.length === 0
+    ? undefined
+    : waits("IssuerRefused", "its issuer would be refused", ...lines);
 }
 
 /** The data would come back, but clients outside Kubernetes could not reach it. */
 export function refusedServiceType(facts: LossFacts): Prediction["problem"] {
   const lines = refusedGrant(facts, "type");
-  return lines.length === 0 ? undefined : lossProblem("the cluster's Services would not get their type", ...lines);
+  return lines.length === 0
+    ? undefined
+    : lossProblem("the cluster's Services would not get their type", ...lines);
 }
 
 function lackingSecret({ cluster, schedules, secrets }: LossFacts): Prediction | undefined {

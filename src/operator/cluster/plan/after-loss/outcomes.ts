@@ -5,8 +5,10 @@ import type { Prediction } from "./types.ts";
 type Cause = NonNullable<Prediction["reason"]>;
 
 /** The message of condition BackupReady. */
-export const lossProblem = (result: string, ...lines: readonly MessageLine[]): Prediction["problem"] =>
-  explain(`after a loss of the namespace, ${result}`, ...lines);
+export const lossProblem = (
+  result: string,
+  ...lines: readonly MessageLine[]
+): Prediction["problem"] => explain(`after a loss of the namespace, ${result}`, ...lines);
 
 /** `lines` say how to mend it. Without them, the wait is the user's choice. */
 export function waits(reason: Cause, why: string, ...lines: readonly MessageLine[]): Prediction {
@@ -17,6 +19,7 @@ export function waits(reason: Cause, why: string, ...lines: readonly MessageLine
 
 export const newestIn = (folder: string): Prediction => ({
   outcome: "Newest",
+  folder,
   message: `the cluster would get the newest state in ${folder}`,
 });
 

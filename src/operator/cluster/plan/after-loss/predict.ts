@@ -26,7 +26,9 @@ function predictData(facts: LossFacts): Prediction {
   if (bootstrap?.import !== undefined) return leftoverImport(facts);
   if (restore?.standby !== undefined) return leftoverStandby(facts);
   const folders = guardedFolders(cluster, schedules);
-  const readable = knownStates(facts).filter(({ folder }) => folders.some((it) => it.uri === folder));
+  const readable = knownStates(facts).filter(({ folder }) =>
+    folders.some((it) => it.uri === folder),
+  );
   const ambiguous = secondCluster(facts, readable);
   if (restore === undefined) {
     if (readable.length === 0) return withoutState(facts, true);
@@ -35,33 +37,55 @@ function predictData(facts: LossFacts): Prediction {
   }
   const prediction = ambiguous ?? ofRestore(facts, restore, readable);
   const isMissing = prediction.reason === "LeftoverSource";
-  return { ...prediction, problem: leftoverSource(facts, restore, isMissing) ?? prediction.problem };
+  return {
+    ...prediction,
+    problem: leftoverSource(facts, restore, isMissing) ?? prediction.problem,
+  };
 }
 
 /** `readable` are the states in the folders of the source and of the schedules, newest first. */
-function ofRestore(facts: LossFacts, restore: BootstrapRestore, readable: readonly KnownState[]): Prediction {
+function ofRestore(
+  facts: LossFacts,
+  restore: BootstrapRestore,
+  readable: readonly KnownState[],
+): Prediction {
   if (namesNothing(facts, restore))
-    return waits("LeftoverSource", "bootstrap.restore.source names a resource that would not exist");
+    return waits(
+      "LeftoverSource",
+      "bootstrap.restore.source names a resource that would not exist",
+    );
   const taken = takenStates(facts, restore, readable);
   // The guard objects only to the loss of a state in a schedule's folder.
-  const guarded = readable.find(({ folder }) => facts.schedules.some((it) => folderOf(facts, it) === folder));
+  const guarded = readable.find(({ folder }) =>
+    facts.schedules.some((it) => folderOf(facts, it) === folder),
+  );
   const [first] = taken;
   const isAhead = first && guarded && readable.indexOf(first) < readable.indexOf(guarded);
   if (guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded)))
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
   if (first === undefined) {
     if (readable.length > 0 || namesUnknownData(facts, restore))
-      return older("LeftoverSource", "the data that bootstrap.restore.source names, without the later writes");
+      return older(
+        "LeftoverSource",
+        "the data that bootstrap.restore.source names, without the later writes",
+      );
     // Volumes alone never justify an empty start.
     const canProveEmpty = restore.source.location !== undefined || hasBucket(facts);
-    return withoutState(facts, restore.ifNoBackup === "StartEmpty" && !isPinned(restore) && canProveEmpty);
+    return withoutState(
+      facts,
+      restore.ifNoBackup === "StartEmpty" && !isPinned(restore) && canProveEmpty,
+    );
   }
   // Of several copies of one state, a restore takes one that it can use.
-  const refusalOf = (state: KnownState) => unusable(facts, state, identityFor(facts, restore, state));
+  const refusalOf = (state: KnownState) =>
+    unusable(facts, state, identityFor(facts, restore, state));
   const start = taken.find((it) => hasAllOf(it, first) && refusalOf(it) === undefined) ?? first;
   const [newest = start] = knownStates(facts);
   const isNewest = hasAllOf(start, newest) || hasAllOf(first, newest);
-  const earlier = older("NewDestination", "an earlier state, because the newest is in a schedule's former destination");
+  const earlier = older(
+    "NewDestination",
+    "an earlier state, because the newest is in a schedule's former destination",
+  );
   return refusalOf(start) ?? (isNewest ? newestIn(start.folder) : earlier);
 }
 
@@ -76,7 +100,7 @@ function whyNoState(facts: LossFacts): [NonNullable<Prediction["reason"]>, strin
   if (facts.schedules.length === 0) return ["NoSchedule", "it has no schedule"];
   if (!hasBucket(facts))
     return ["OnlyVolumes", "its backups are on volumes, which are deleted with the namespace"];
-  return knownStates(facts).some((it) => it.schedule)
+  return facts.schedules.some((it) => it.status?.stored)
     ? ["NewDestination", "the new destination has no backup yet"]
     : ["NothingStored", "its schedules have stored nothing yet"];
 }
@@ -84,7 +108,10 @@ function whyNoState(facts: LossFacts): [NonNullable<Prediction["reason"]>, strin
 /** A side skips the guard, and reads only the pair's storage. */
 function ofPair(facts: LossFacts): Prediction {
   const { cluster, schedules } = facts;
-  const schedule = pairScheduleOf(cluster, schedules.filter((it) => it.spec.continuous));
+  const schedule = pairScheduleOf(
+    cluster,
+    schedules.filter((it) => it.spec.continuous),
+  );
   if ("summary" in schedule) return waits("NoSchedule", "the pair has no usable schedule");
   if (isStandby(cluster) || isHandedOver(cluster))
     return { outcome: "Newest", message: "the cluster would follow the other side as its standby" };

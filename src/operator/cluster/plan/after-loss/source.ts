@@ -18,8 +18,13 @@ import { folderOf, type KnownState } from "./states.ts";
 import type { LossFacts } from "./types.ts";
 
 /** The cluster's own schedule that scheduleRef names. A location overrules that field. */
-const referredBy = ({ schedules }: LossFacts, { source }: BootstrapRestore): EtcdBackupSchedule | undefined =>
-  source.location ? undefined : schedules.find((it) => it.metadata.name === source.scheduleRef?.name);
+const referredBy = (
+  { schedules }: LossFacts,
+  { source }: BootstrapRestore,
+): EtcdBackupSchedule | undefined =>
+  source.location
+    ? undefined
+    : schedules.find((it) => it.metadata.name === source.scheduleRef?.name);
 
 /** An EtcdBackup goes with its namespace, and one from a manifest would wait for the cluster. */
 export const namesNothing = (facts: LossFacts, restore: BootstrapRestore): boolean =>
@@ -30,7 +35,12 @@ export const isPinned = ({ source }: BootstrapRestore): boolean =>
   source.location?.key !== undefined || hasTarget(source);
 
 /** Whether the lookup sees what this schedule stores in this folder. */
-export function reads(facts: LossFacts, restore: BootstrapRestore, folder: string, schedule: EtcdBackupSchedule | undefined): boolean {
+export function reads(
+  facts: LossFacts,
+  restore: BootstrapRestore,
+  folder: string,
+  schedule: EtcdBackupSchedule | undefined,
+): boolean {
   if (usesSchedules(restore)) return true;
   const referred = referredBy(facts, restore);
   if (referred === undefined) return folder === locationFolder(facts.cluster, facts.schedules)?.uri;
@@ -38,7 +48,11 @@ export function reads(facts: LossFacts, restore: BootstrapRestore, folder: strin
 }
 
 /** The states that the source can lead to, in their given order. */
-export function takenStates(facts: LossFacts, restore: BootstrapRestore, states: readonly KnownState[]): KnownState[] {
+export function takenStates(
+  facts: LossFacts,
+  restore: BootstrapRestore,
+  states: readonly KnownState[],
+): KnownState[] {
   const { targetTime, targetRevision, targetIndex, history, location } = restore.source;
   if ((targetTime ?? targetRevision ?? targetIndex) !== undefined) return [];
   const { lineage, ancestors = [] } = facts.cluster.status ?? {};
@@ -54,9 +68,13 @@ export function takenStates(facts: LossFacts, restore: BootstrapRestore, states:
  * Whether the source names data of which no schedule of the cluster reports. That is taken to exist,
  * unless it is on a volume, or the cluster has itself found that folder empty.
  */
-export function namesUnknownData({ cluster, schedules, sourceSchedule }: LossFacts, { source }: BootstrapRestore): boolean {
+export function namesUnknownData(
+  { cluster, schedules, sourceSchedule }: LossFacts,
+  { source }: BootstrapRestore,
+): boolean {
   const { location } = source;
-  if (location === undefined) return sourceSchedule !== undefined && !sourceSchedule.spec.destination.pvc;
+  if (location === undefined)
+    return sourceSchedule !== undefined && !sourceSchedule.spec.destination.pvc;
   if (location.pvc !== undefined) return false;
   if (location.key !== undefined) return true;
   const { ancestors = [], startedEmpty } = cluster.status ?? {};
@@ -65,7 +83,11 @@ export function namesUnknownData({ cluster, schedules, sourceSchedule }: LossFac
 }
 
 /** The Secret of private keys with which a restore would open this state. */
-export function identityFor(facts: LossFacts, restore: BootstrapRestore, state: KnownState): BackupEncryption["identitySecretRef"] {
+export function identityFor(
+  facts: LossFacts,
+  restore: BootstrapRestore,
+  state: KnownState,
+): BackupEncryption["identitySecretRef"] {
   const referred = referredBy(facts, restore);
   const reader = referred
     ? readerSettings(restore, referred)

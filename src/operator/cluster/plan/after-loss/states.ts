@@ -1,10 +1,15 @@
 /** Says which states of a cluster are known to outlast its namespace. Pure. */
-import { type EtcdBackupSchedule, type StoredStatus, sideOf } from "../../../types/index.ts";
+import {
+  dataOriginOf,
+  type EtcdBackupSchedule,
+  type StoredStatus,
+  sideOf,
+} from "../../../types/index.ts";
 import { folderName } from "../../objects/index.ts";
 import type { LossFacts } from "./types.ts";
 
 export interface KnownState extends StoredStatus {
-  /** Absent for the state that the cluster was restored from. */
+  /** Absent if no schedule stores in the folder, or has ever stored there. */
   readonly schedule?: EtcdBackupSchedule;
 }
 
@@ -26,25 +31,47 @@ export function knownStates(facts: LossFacts): KnownState[] {
   const stored = facts.schedules.flatMap((schedule): KnownState[] =>
     schedule.status?.stored ? [{ ...schedule.status.stored, schedule }] : [],
   );
-  const origin = restoredState(facts);
-  const isKnown = stored.some((it) => it.folder === origin?.folder);
-  return [...stored.sort((a, b) => timeMs(b) - timeMs(a)), ...(origin && !isKnown ? [origin] : [])].filter(
-    (it) => isBucket(it.folder),
-  );
+  const seen = [...surveyedStates(facts), ...restoredStates(facts)]
+    .filter(({ folder }) => !stored.some((it) => it.folder === folder))
+    .map((state) => {
+      const schedule = facts.schedules.find((it) => folderOf(facts, it) === state.folder);
+      return { ...state, ...(schedule && { schedule }) };
+    });
+  return [...stored, ...seen]
+    .filter((it) => isBucket(it.folder))
+    .sort((a, b) => timeMs(b) - timeMs(a));
 }
 
+/** Earlier data that was found in a folder which the cluster got after its start. */
+const surveyedStates = ({ cluster }: LossFacts): StoredStatus[] =>
+  (cluster.status?.guard?.surveys ?? []).flatMap(({ uri: folder, heads = [] }) =>
+    heads.slice(0, 1).map(({ time, revision, lineage, key, history, site, isUnverified }) => ({
+      ...{ folder, time, revision, lineage },
+      ...(history ? { history } : key && { key }),
+      ...(site && { site }),
+      ...(isUnverified && { problem: "Unverified" as const }),
+      ...(heads.length > 1 && { problem: "Ambiguous" as const }),
+    })),
+  );
+
 /** Until a schedule has stored there, only the restore shows that its folder has a state. */
-function restoredState({ cluster }: LossFacts): KnownState | undefined {
+function restoredStates({ cluster }: LossFacts): StoredStatus[] {
   const { transition, clusterToken } = cluster.status ?? {};
   const { location, history } = transition?.restore?.source ?? {};
   const side = sideOf(cluster);
-  if (transition?.token !== clusterToken || !location?.key?.startsWith(`${side}/`)) return undefined;
-  return { folder: folderName(location, side), ...(history ? { history } : { key: location.key }) };
+  const time = dataOriginOf(cluster)?.stateTime;
+  if (transition?.token !== clusterToken || !location?.key?.startsWith(`${side}/`) || !time)
+    return [];
+  const chosen = history ? { history } : { key: location.key };
+  const site = transition?.site;
+  return [{ folder: folderName(location, side), time, ...chosen, ...(site && { site }) }];
 }
 
 /** Whether a cluster that starts with `start` gives up nothing of `newest`. */
 export const hasAllOf = (start: KnownState, newest: KnownState): boolean =>
-  (start.folder === newest.folder && start.history === newest.history && start.key === newest.key) ||
+  (start.folder === newest.folder &&
+    start.history === newest.history &&
+    start.key === newest.key) ||
   (start.revision !== undefined &&
     start.revision === newest.revision &&
     start.lineage === newest.lineage);

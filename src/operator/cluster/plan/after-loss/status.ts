@@ -6,7 +6,14 @@ import type { LossFacts } from "./types.ts";
 
 export function lossFactsOf({ cluster, observed, context }: Facts): LossFacts {
   const { schedules = [], sourceSchedule, namedSecrets: secrets, confinement } = observed;
-  return { cluster, schedules, sourceSchedule, secrets, confinement, defaultImage: context.defaultImage };
+  return {
+    cluster,
+    schedules,
+    sourceSchedule,
+    secrets,
+    confinement,
+    defaultImage: context.defaultImage,
+  };
 }
 
 /** Undefined for a cluster that is still getting its first data. Its conditions say what it does. */

@@ -19,7 +19,7 @@ export interface LossFacts {
   readonly defaultImage: string;
 }
 
-export interface Prediction extends Pick<AfterLoss, "outcome" | "reason" | "message"> {
+export interface Prediction extends Omit<AfterLoss, "problem"> {
   /** What the user can mend today. It may be set for Newest too, if that outcome will not last. */
   readonly problem?: Required<Explained> | undefined;
 }

@@ -1,9 +1,9 @@
 /** Finds why a restore would not take the newest state unasked, although it reads its folder. Pure. */
 import { abbreviatedKey } from "../../../../backup/index.ts";
 import {
+  advise,
   type BackupEncryption,
   type EtcdBackupSchedule,
-  advise,
   editRemedy,
   manualRemedy,
   type Remedy,
@@ -21,9 +21,13 @@ export function backUpNow({ metadata: { namespace, name }, status }: EtcdBackupS
 }
 
 /** The guard stops at such a state in any folder that it reads, even if that is not the newest. */
-export function secondCluster({ cluster }: LossFacts, states: readonly KnownState[]): Prediction | undefined {
+export function secondCluster(
+  { cluster }: LossFacts,
+  states: readonly KnownState[],
+): Prediction | undefined {
   const { lineage, ancestors = [] } = cluster.status ?? {};
-  const isOwn = (it: KnownState): boolean => [undefined, lineage, ...ancestors].includes(it.lineage);
+  const isOwn = (it: KnownState): boolean =>
+    [undefined, lineage, ...ancestors].includes(it.lineage);
   const state =
     states.find((it) => it.problem === "Ambiguous") ??
     (states.some(isOwn) ? states.find((it) => !isOwn(it)) : undefined);
@@ -39,7 +43,11 @@ export function secondCluster({ cluster }: LossFacts, states: readonly KnownStat
 }
 
 /** `identity` has the private keys that the restore would get. */
-export const unusable = (facts: LossFacts, state: KnownState, identity: KeyRef): Prediction | undefined =>
+export const unusable = (
+  facts: LossFacts,
+  state: KnownState,
+  identity: KeyRef,
+): Prediction | undefined =>
   state.schedule &&
   (unverified(state, state.schedule) ??
     unopened(facts, state, state.schedule, identity) ??
@@ -65,7 +73,10 @@ function keysIn({ secrets }: LossFacts, ref: KeyRef, field: string): readonly st
 }
 
 /** The archiver reports no keys. It takes a new base whenever they change. */
-function presentRecipients(facts: LossFacts, { spec }: EtcdBackupSchedule): readonly string[] | undefined {
+function presentRecipients(
+  facts: LossFacts,
+  { spec }: EtcdBackupSchedule,
+): readonly string[] | undefined {
   const { recipients = [], recipientsSecretRef, identitySecretRef } = spec.encryption ?? {};
   if (recipients.length === 0 && recipientsSecretRef === undefined)
     return identitySecretRef && keysIn(facts, identitySecretRef, "identity");
@@ -73,12 +84,22 @@ function presentRecipients(facts: LossFacts, { spec }: EtcdBackupSchedule): read
   return more && [...recipients, ...more];
 }
 
-function unopened(facts: LossFacts, state: KnownState, schedule: EtcdBackupSchedule, identity: KeyRef): Prediction | undefined {
+function unopened(
+  facts: LossFacts,
+  state: KnownState,
+  schedule: EtcdBackupSchedule,
+  identity: KeyRef,
+): Prediction | undefined {
   if (state.encrypted !== true) return undefined;
   if (identity === undefined) {
     const why = "the manifests name no private key";
     if (schedule.spec.encryption !== undefined) return waits("PublicKeysOnly", why);
-    return waits("KeyMissing", why, "The newest state is still encrypted", advise`To mend that, ${backUpNow(schedule)}`);
+    return waits(
+      "KeyMissing",
+      why,
+      "The newest state is still encrypted",
+      advise`To mend that, ${backUpNow(schedule)}`,
+    );
   }
   const own = keysIn(facts, identity, "identity")?.map(abbreviatedKey);
   const present = presentRecipients(facts, schedule);
@@ -100,9 +121,14 @@ function unopened(facts: LossFacts, state: KnownState, schedule: EtcdBackupSched
   );
 }
 
-function ofOtherSite({ cluster }: LossFacts, { site }: KnownState, schedule: EtcdBackupSchedule): Prediction | undefined {
+function ofOtherSite(
+  { cluster }: LossFacts,
+  { site }: KnownState,
+  schedule: EtcdBackupSchedule,
+): Prediction | undefined {
   const present = cluster.status?.site;
-  if (site === undefined || present === undefined || site === present || cluster.spec.pair) return undefined;
+  if (site === undefined || present === undefined || site === present || cluster.spec.pair)
+    return undefined;
   return waits(
     "DataOfOtherSite",
     "the newest state seems to be from another Kubernetes",

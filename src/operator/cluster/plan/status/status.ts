@@ -5,6 +5,7 @@
 
 import type { MemberDiskSpace } from "../../../etcd/index.ts";
 import {
+  dataOriginOf,
   type EtcdClusterStatus,
   type Incident,
   isHibernated,
@@ -91,6 +92,7 @@ export function buildStatus(
     consent: _consent,
     role: _role,
     afterLoss: _afterLoss,
+    dataOrigin: _dataOrigin,
     emptyStart: _empty,
     guard: _guard,
     ...kept
@@ -105,6 +107,7 @@ export function buildStatus(
   const { progress } = input.plan;
   const standby = standbyStatus(facts);
   const handover = handoverStatus(facts);
+  const dataOrigin = dataOriginOf(facts.cluster);
   const afterLoss = afterLossOf(facts);
   const quota = quotaStatus(facts, input.indexesAndSizesDue);
   const tolerated = toleratedStorage(facts, input.indexesAndSizesDue);
@@ -134,6 +137,7 @@ export function buildStatus(
     ...(standby === undefined ? {} : { standby }),
     ...(handover === undefined ? {} : { handover }),
     ...firstStartStatus(facts, input.plan),
+    ...(dataOrigin === undefined ? {} : { dataOrigin }),
     ...(afterLoss === undefined ? {} : { afterLoss }),
     ...importStatus(facts, input.plan),
     ...tlsStatus(facts),
