@@ -277,3 +277,24 @@ test("the check needs one namespace with a Role, and newer CRDs pass it", { skip
   await installBeforeGrants();
   assert.notDeepEqual(await findOutdated(confined, ["outside", "confined"]), []);
 });
+
+test("the CRDs of 0.16 take writes again once a restore without a source is removed", {
+  skip,
+}, async (t) => {
+  t.after(installCurrent);
+  const bootstrap = { restore: { ifNoBackup: "StartEmpty" } };
+  await create(make("sourceless", { bootstrap }));
+  await installBeforeGrants();
+  // Kubernetes excuses no unchanged field from a rule that has oldSelf.
+  const stored = await getCluster("sourceless");
+  assert.deepEqual(stored.spec.bootstrap, { restore: { ...bootstrap.restore, source: {} } });
+  const writeStatus = async () => {
+    const cluster = await getCluster("sourceless");
+    await api.replaceStatus(resources.etcdClusters, { ...cluster, status: { seed: "a" } });
+  };
+  await assert.rejects(writeStatus(), /exactly one source/);
+  await assert.rejects(edit("sourceless", { paused: true }), /exactly one source/);
+  await edit("sourceless", { bootstrap: null });
+  await writeStatus();
+  await api.delete(resources.etcdClusters, "default", "sourceless");
+});

@@ -11,7 +11,13 @@ import type { ObserveContext } from "../../../src/operator/cluster/observe/conte
 import { observeRequests } from "../../../src/operator/cluster/observe/recovery/requests.ts";
 import { resolveSource } from "../../../src/operator/cluster/observe/recovery/source.ts";
 import { buildCluster } from "../../../src/operator/restore/objects.ts";
-import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
+import {
+  type EtcdCluster,
+  type EtcdRestore,
+  isFromPlugin,
+  type KubeObject,
+  resources,
+} from "../../../src/operator/types/index.ts";
 import { run } from "../../operator/story.ts";
 import { World } from "../../operator/world.ts";
 import { makeRestore, s3 } from "../rig/objects.ts";
@@ -20,6 +26,7 @@ import "../rig/server.ts";
 const key = "default/a/20260101T000000Z-0a0b0c0d.db.zst";
 const ifNoBackup = "StartEmpty";
 const firstDays = {
+  once: { ifNoBackup },
   empty: { ifNoBackup, source: { location: { s3 } } },
   chart: { ifNoBackup, source: { location: { s3 } }, job: { scratchSize: "1Gi" } },
   named: { ifNoBackup, source: { location: { s3, cluster: "default/a", lineage: "x" } } },
@@ -34,7 +41,7 @@ const modes = { client: [], server: ["--server-side", "--force-conflicts"] };
 const clusterWith = (name: string, restore: object): EtcdCluster =>
   make(name, { replicas: 1, storage: { size: "1Gi" }, bootstrap: { restore } });
 
-async function apply(items: readonly EtcdCluster[], flags: readonly string[]): Promise<void> {
+async function apply(items: readonly KubeObject[], flags: readonly string[]): Promise<void> {
   const file = `${server.folder}/first-day.json`;
   writeFileSync(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   const access = [
@@ -105,6 +112,35 @@ for (const [event, happen] of Object.entries(events)) {
   }
 }
 
+test("an apply removes the source of an earlier manifest", { skip }, async () => {
+  for (const [mode, flags] of Object.entries(modes)) {
+    const name = `once-${mode}`;
+    const stored = async () => (await getCluster(name)).spec.bootstrap?.restore;
+    await apply([clusterWith(name, firstDays.chart)], flags);
+    await apply([clusterWith(name, firstDays.once)], flags);
+    assert.deepEqual(await stored(), { ifNoBackup, source: {} });
+    const { generation } = (await getCluster(name)).metadata;
+    await apply([clusterWith(name, firstDays.once)], flags);
+    assert.equal((await getCluster(name)).metadata.generation, generation);
+    await apply([clusterWith(name, firstDays.chart)], flags);
+    assert.deepEqual(await stored(), firstDays.chart);
+    await api.delete(resources.etcdClusters, "default", name);
+  }
+});
+
+test("the source can leave a manifest that was applied over a restore", { skip }, async () => {
+  for (const [mode, flags] of Object.entries(modes)) {
+    const name = `restored-${mode}`;
+    await restore(clusterWith(name, firstDays.empty));
+    await apply([clusterWith(name, firstDays.empty)], flags);
+    await apply([clusterWith(name, firstDays.once)], flags);
+    // The server keeps the fields that the restore has set, and kubectl removes the whole source.
+    const source = mode === "server" ? { location: { s3, key } } : {};
+    assert.deepEqual((await getCluster(name)).spec.bootstrap?.restore, { ifNoBackup, source });
+    await api.delete(resources.etcdClusters, "default", name);
+  }
+});
+
 test("a manifest with only spec.pair keeps a restore that has not begun yet", {
   skip,
 }, async () => {
@@ -135,6 +171,22 @@ test("a manifest with only spec.pair keeps a restore that has not begun yet", {
     assert.deepEqual(await latchedIn(world), { source, standby: undefined });
     await api.delete(resources.etcdRestores, "default", name);
     await api.delete(resources.etcdClusters, "default", name);
+  }
+});
+
+test("a request that kubectl has applied does not pass for the plugin's", { skip }, async () => {
+  const asked = (name: string) => makeRestore(name, { source: { location: { s3, key } } });
+  const made = await api.create(resources.etcdRestores, asked("by-plugin"));
+  assert.ok(isFromPlugin(made));
+  await api.delete(resources.etcdRestores, "default", "by-plugin");
+  for (const [mode, flags] of Object.entries(modes)) {
+    await apply([asked(mode)], flags);
+    const metadata = { annotations: { written: "by the operator" } };
+    const applied = await api.patch<EtcdRestore>(resources.etcdRestores, "default", mode, {
+      metadata,
+    });
+    assert.ok(!isFromPlugin(applied), mode);
+    await api.delete(resources.etcdRestores, "default", mode);
   }
 });
 

@@ -4,7 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { api, skip, startOperator } from "../../../rigs/kube/environment.ts";
 import { endings } from "../../../rigs/kube/kubelet.ts";
-import { type EtcdCluster, resources } from "../../../src/operator/types/index.ts";
+import {
+  annotationStartConsent,
+  type EtcdCluster,
+  resources,
+} from "../../../src/operator/types/index.ts";
 import { fails } from "../rig/backup-jobs.ts";
 import { quoin } from "../rig/plugin.ts";
 import "../rig/server.ts";
@@ -19,6 +23,11 @@ test("kubectl quoin backup list shows its Job's failure, and removes the Job", {
   assert.deepEqual((await api.list(resources.jobs, { labelSelector })).items, []);
 });
 
+async function assertConsent(): Promise<void> {
+  const { metadata } = await api.get<EtcdCluster>(resources.etcdClusters, "default", "orders");
+  assert.equal(metadata.annotations?.[annotationStartConsent], metadata.uid);
+}
+
 test("--wait shows a wrong key, and a second restore corrects it", { skip }, async () => {
   await using _operator = startOperator();
   endings.set("seed-job", (pod) =>
@@ -30,11 +39,13 @@ test("--wait shows a wrong key, and a second restore corrects it", { skip }, asy
     "restore orders --size=1Gi --replicas=1 --wait --timeout=2m --storage=s3://backups";
   const failure = /ArtifactMissing.*kubectl quoin backup list/s;
   assert.match((await quoin(`${restore}/wrong.db --name=guess`, failure)).text, failure);
+  await assertConsent();
   const { code, text } = await quoin(`${restore.replace("1Gi", "2Gi")}/right.db`);
   assert.match(text, /EtcdRestore guess continues.*Completed from s3:\/\/backups\/right.db/s);
   assert.equal(code, 0);
   const { spec } = await api.get<EtcdCluster>(resources.etcdClusters, "default", "orders");
   assert.equal(spec.storage.size, "2Gi");
+  await assertConsent();
   assert.match((await quoin(`${restore}/right.db`)).text, /EtcdCluster orders exists/);
   await api.delete(resources.etcdClusters, "default", "orders");
 });

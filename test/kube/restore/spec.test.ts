@@ -128,6 +128,26 @@ test("ifNoBackup StartEmpty needs a bucket without a key, and has no default", {
   }
 });
 
+test("bootstrap.restore needs no source, except for a standby", { skip }, async () => {
+  const create = (restore: object) =>
+    api.create(resources.etcdClusters, make("a", { bootstrap: { restore } }), undefined, "dryRun");
+  const ifNoBackup = "StartEmpty";
+  const settings = {
+    encryption: { identitySecretRef: { name: "k" } },
+    job: { scratchSize: "1Gi" },
+  };
+  const target = { source: { targetRevision: 5, history: "h1" } };
+  for (const restore of [{}, { ifNoBackup }, { ifNoBackup, ...settings }, target]) {
+    const { spec } = await create(restore);
+    assert.deepEqual(spec.bootstrap, { restore: { source: {}, ...restore } });
+  }
+  await refused(create({ standby: {} }), /give a standby a source/);
+  await refused(create({ ifNoBackup, ...target }), /must not start empty/);
+  await refused(create({ source: { targetIndex: 5, history: "h1" } }), /needs its location.key/);
+  const request = makeRestore("bad", { source: undefined });
+  await refused(api.create(resources.etcdRestores, request), /spec.source: Required/);
+});
+
 async function refused(request: Promise<unknown>, message: RegExp): Promise<void> {
   await assert.rejects(request, (error) => {
     assert.ok(error instanceof KubeError);
