@@ -24,11 +24,11 @@ const backups = new Backups(namespace, orders.name);
 /** Only the storage differs from the README. */
 async function applyManifest(): Promise<void> {
   const { text } = readme.blocks.find((it) => it.heading === heading) ?? assert.fail(heading);
-  const [source, destination] = text.match(/(?<=s3: )\{.*\}/g) ?? [];
-  assert.ok(source !== undefined && source === destination, "both objects name one storage");
+  const [destination, ...others] = text.match(/(?<=s3: )\{.*\}/g) ?? [];
+  assert.ok(destination !== undefined && others.length === 0, "the storage is named once");
   const storage = JSON.stringify(vault.destination("production").s3);
   await vault.putSecret();
-  await kubectl(["-n", namespace, "apply", "-f", "-"], text.replaceAll(source, storage));
+  await kubectl(["-n", namespace, "apply", "-f", "-"], text.replace(destination, storage));
   await orders.settled(3);
   await backups.archived("nightly");
 }

@@ -1,4 +1,5 @@
-# A production cluster with a pinned version, a StorageClass, resources, placement and TLS.
+# A production cluster with a pinned version, a StorageClass, resources, placement, TLS and backups.
+# Put your bucket into the schedule, and create its two Secrets first: see docs/backup-storage.md and docs/backup-protection.md.
 #
 # The priority class lets members displace ordinary pods. The built-in system classes would not work
 # everywhere: GKE refuses them outside kube-system.
@@ -15,6 +16,9 @@ metadata:
 spec:
   replicas: 3
   version: 0.17.0
+  # A new cluster starts from the newest state in its schedule's bucket, or empty on the first day.
+  bootstrap:
+    restore: {ifNoBackup: StartEmpty}
   # These are the default modes. docs/tls.md describes the others, and docs/tls-switch.md how to switch.
   tls:
     client:
@@ -47,3 +51,19 @@ spec:
         whenUnsatisfiable: DoNotSchedule
         labelSelector:
           matchLabels: {quoin.dev/cluster: orders}
+---
+apiVersion: quoin.dev/v1alpha1
+kind: EtcdBackupSchedule
+metadata:
+  name: nightly
+spec:
+  clusterRef: {name: orders}
+  schedule: "0 3 * * *"
+  verify: Restore
+  continuous: {window: 7d}
+  rpoSeconds: 60
+  retention: {keepDaily: 7, keepMonthly: 12}
+  encryption:
+    identitySecretRef: {name: backup-key}
+  destination:
+    s3: {bucket: etcd-backups, prefix: production, credentialsSecretRef: {name: s3-keys}}
