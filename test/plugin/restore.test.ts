@@ -84,10 +84,8 @@ test("a corrected source keeps the UID as a consent only if it names a state", a
       },
     };
     const context = { api, namespace: "shop", stdout: () => {} };
-    await restore(
-      { cluster: "orders", flags } as CommandLine,
-      context as unknown as CommandContext,
-    );
+    const line = { cluster: "orders", flags };
+    await restore(line as unknown as CommandLine, context as unknown as CommandContext);
     const wanted = { ...annotations, "quoin.dev/start-consent": consent };
     assert.deepEqual(written["/metadata/annotations"], wanted);
   }
