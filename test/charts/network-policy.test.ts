@@ -11,6 +11,7 @@ import {
   buildLookUpJob,
   buildSeedJob,
   buildStatefulSet,
+  buildSurveyJob,
 } from "../../src/operator/cluster/objects/index.ts";
 import type { Labels } from "../../src/operator/types/index.ts";
 import { backup, cluster, schedule } from "../operator/backup/records.ts";
@@ -114,10 +115,13 @@ test("the NetworkPolicies allow what members and Jobs need, and no more", { skip
   const { spec } = buildArchiver({ schedule: schedule(), cluster: cluster(), defaultImage: "" });
   const archiver = { labels: spec?.template.metadata?.labels };
   assert.deepEqual(open(archiver, member), [2379]);
-  const search = { storage: { s3: { bucket: "b" } }, command: ["newest"] };
-  const lookUp =
-    buildLookUpJob(cluster(), cluster(), search, "image").spec?.template.metadata ?? {};
-  for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver, lookUp]) {
+  const folder = { uri: "s3://b", storage: { s3: { bucket: "b" } } };
+  const readers = [
+    buildLookUpJob(cluster(), cluster(), { ...folder, command: ["newest"] }, "image"),
+    buildSurveyJob(cluster(), folder, "image", ""),
+    buildSurveyJob(cluster(), { ...folder, schedule: schedule() }, "image", ""),
+  ].map((job): End => ({ labels: job.spec?.template.metadata?.labels }));
+  for (const job of [seedJob, inspectJob, saveJob, deleteJob, archiver, ...readers]) {
     assert.deepEqual([open(job, {}), open(operator, job)], [[53, 443, 5353], []]);
   }
 });

@@ -75,7 +75,7 @@ function server(objects: readonly KubeObject[]) {
     api,
     defaultImage: "quoin:1",
     clock: { wallMs: () => nowMs, nowMs: () => 0 },
-    platform: { podIds: async () => "Assigned" },
+    platform: { podIds: async () => "Assigned", site: async () => "here" },
     events: { record() {} },
     logger: { info() {} },
   } as unknown as ControllerOptions;
