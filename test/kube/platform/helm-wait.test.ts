@@ -82,6 +82,10 @@ test("helm --wait ends for a cluster that serves, hibernates, is paused and wake
   await using stack = new AsyncDisposableStack();
   stack.use(startOperator([noElection]));
   endings.delete("seed-job");
+  // The chart's cluster looks for its data before it starts empty.
+  const empty = { outcome: "Succeeded", message: "Done.", seconds: {}, empty: true };
+  endings.set("look-up-job", () => ({ exitCode: 0, message: JSON.stringify(empty) }));
+  stack.defer(() => void endings.delete("look-up-job"));
   stack.defer(() => runHelm("uninstall", "sleeper", "--ignore-not-found"));
 
   const hibernation = { enabled: true };
