@@ -148,7 +148,11 @@ test("a full report gives up its texts before the used names of restores, and th
     const ancestors = Array.from({ length: 16 }, (_, at) => `${at}`.padEnd(32, "a"));
     const origin = { sequence: 1, usedRestores };
     const manifest = madeManifest(0, { ancestors, origin, encryption: { recipients } });
-    const text = encodeWithFacts({ ...report("m".repeat(5000)), warning: "w".repeat(5000), manifest });
+    const text = encodeWithFacts({
+      ...report("m".repeat(5000)),
+      warning: "w".repeat(5000),
+      manifest,
+    });
     assert.ok(Buffer.byteLength(text) <= reportBytesMax);
     return parseJobReport(text)?.manifest?.origin?.usedRestores ?? "";
   };

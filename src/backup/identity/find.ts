@@ -67,7 +67,10 @@ export async function identify(
   mayContinue = false,
 ): Promise<Identified> {
   const { site, usedRestores } = options;
-  let origin: Identified["origin"] = { ...(site && { site }), ...(usedRestores && { usedRestores }) };
+  let origin: Identified["origin"] = {
+    ...(site && { site }),
+    ...(usedRestores && { usedRestores }),
+  };
   try {
     const { address, ...own } = await describe(options, connection);
     const { identity, addressHashes } = own;

@@ -114,7 +114,10 @@ test("a restore in place to an earlier backup forgets no name", () => {
   const second = recovered(backUp(clusterOf(world)));
   restoreInPlace(second, "tuesday", { ...before, lineage: "first" });
   const third = clusterOf(recovered(backUp(clusterOf(second))));
-  assert.deepEqual([outcome(third, "monday"), outcome(third, "tuesday")], ["Completed", "Completed"]);
+  assert.deepEqual(
+    [outcome(third, "monday"), outcome(third, "tuesday")],
+    ["Completed", "Completed"],
+  );
 });
 
 test("a cluster that began empty inherits the names with a restore in place", () => {
@@ -127,7 +130,10 @@ test("a cluster that began empty inherits the names with a restore in place", ()
 test("data from before the restore, and a copy of another name, leave the name free", () => {
   const { world, before } = restoredOnce();
   assert.equal(outcome(clusterOf(recovered(before)), "monday"), "Runs");
-  assert.equal(outcome(clusterOf(recovered(backUp(clusterOf(world)), "staging")), "monday"), "Runs");
+  assert.equal(
+    outcome(clusterOf(recovered(backUp(clusterOf(world)), "staging")), "monday"),
+    "Runs",
+  );
 });
 
 test("a failed request may be tried again on its own cluster, but not after a disaster", () => {
@@ -153,7 +159,10 @@ test("the newest hundred names travel, and the volumes keep them", () => {
 });
 
 test("a request takes the place of neither a new cluster's bootstrap nor its first start", () => {
-  const seeding = (more: Partial<EtcdClusterSpec>, status: EtcdClusterStatus = {}): EtcdCluster => ({
+  const seeding = (
+    more: Partial<EtcdClusterSpec>,
+    status: EtcdClusterStatus = {},
+  ): EtcdCluster => ({
     ...clusterOf(new World("a", { ...spec, ...more })),
     status: { clusterToken: "t", seed: "a-m1", ...status },
   });

@@ -13,6 +13,9 @@ test("a restore reports the hundred names that its backup was given, also when i
   await site.run(`env BACKUP_USED_RESTORES=${names} quoin backup save backups`);
   for (const found of [false, true]) {
     const report = await reportOf(site, "restore", "--data-dir=new --initial-cluster-token=t");
-    assert.deepEqual([report.restored?.found, report.manifest?.origin?.usedRestores], [found, names]);
+    assert.deepEqual(
+      [report.restored?.found, report.manifest?.origin?.usedRestores],
+      [found, names],
+    );
   }
 });

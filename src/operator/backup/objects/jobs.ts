@@ -116,7 +116,12 @@ export function saveCommand(
     storageAccess(options.destination),
     keyAccess(options.encryption, "write"),
     {
-      env: [...userEnv(cluster), ...ancestorsEnv(cluster), ...usedRestoresEnv(cluster), ...windowEnv(schedule?.window)],
+      env: [
+        ...userEnv(cluster),
+        ...ancestorsEnv(cluster),
+        ...usedRestoresEnv(cluster),
+        ...windowEnv(schedule?.window),
+      ],
       volumes: files.volumes,
       volumeMounts: files.volumeMounts,
     },

@@ -36,8 +36,12 @@ export function mergeUsedRestores(all: readonly string[]): string[] {
 
 /** For a Job that stores backups. A variable, because older images refuse an unknown flag. */
 export function usedRestoresEnv(cluster: EtcdCluster): V1EnvVar[] {
-  const { transition, restores = [], inheritedRestores = [], failedRestores = [] } =
-    cluster.status ?? {};
+  const {
+    transition,
+    restores = [],
+    inheritedRestores = [],
+    failedRestores = [],
+  } = cluster.status ?? {};
   const entryOf = ({ name, requestedSource }: PastRestore): string =>
     nameDigest(cluster, name) + (requestedSource ? shortDigest(requestedSource, sourceLength) : "");
   const last = pastRestore(transition);
