@@ -75,6 +75,16 @@ export function baseReason(since: SinceBase | undefined, windowMs: number): stri
     : undefined;
 }
 
+/**
+ * A history goes on through an upgrade or a new CA of its Kubernetes, and its record is never
+ * replaced. So a base must tell a new cluster which site writes it now.
+ */
+export function siteReason(history: ArchivedHistory, site: string | undefined): string | undefined {
+  const writers = [history, ...history.bases.map(({ manifest }) => manifest)];
+  const isRecorded = site === undefined || writers.some(({ origin }) => origin?.site === site);
+  return isRecorded ? undefined : "none records this site";
+}
+
 export interface BaseSource {
   readonly endpoints: readonly string[];
   readonly clusterID: string;

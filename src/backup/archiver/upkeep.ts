@@ -41,7 +41,7 @@ import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
 import { Wake } from "../wake.ts";
 import type { JobText } from "../wording.ts";
-import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, takeBase } from "./base.ts";
+import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, siteReason, takeBase } from "./base.ts";
 import { checkOtherWriter, rejectDivergedBases } from "./checks.ts";
 import { forbidsPlainLog, newestOwn } from "./histories.ts";
 import type { LogReader, UpkeepRequests } from "./log-reader.ts";
@@ -227,7 +227,7 @@ export class Upkeep implements UpkeepRequests {
     const bases = this.#basesForAll(history, writer);
     const { memberMs, lowMs } = members.clocks.now();
     const since = sinceBase({ ...history, bases }, writer.progress.received.index, memberMs);
-    const reason = baseReason(since, options.windowMs);
+    const reason = baseReason(since, options.windowMs) ?? siteReason(history, options.site);
     const takenKey = this.#takenKey;
     this.#takenKey = undefined;
     if (reason !== undefined) {

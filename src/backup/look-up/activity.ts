@@ -82,6 +82,6 @@ function isOpen({ prefix, backups, histories }: Line, log: ArchivedHistory): boo
   const newest = backups.at(-1);
   if (newest === undefined) return true;
   // The archiver may have failed, or been killed before it could store its note.
-  const dueMs = Math.max(...later.map(dueMsOf));
+  const dueMs = Math.max(endOf(log).endMs, ...later.map(dueMsOf));
   return !isHibernationBackup(newest) && Date.parse(newest.startTime) <= dueMs;
 }
