@@ -32,6 +32,7 @@ interface EarlierData {
   readonly listing: ArchiveListing;
   readonly lines: readonly Line[];
   readonly tips: readonly Tip[];
+  readonly lineage: string;
   /** When the asking cluster first stored here. Infinite if it has not. */
   readonly untilMs: number;
 }
@@ -83,7 +84,7 @@ async function readEarlier(
   const untilMs = own?.since ?? Number.POSITIVE_INFINITY;
   const lines = graph.lines.filter(({ since }) => since < untilMs);
   const tips = headsOf(graph, { lines, states: new Set(lines.flatMap((it) => it.states)) });
-  return { graph, listing, lines, tips, untilMs };
+  return { graph, listing, lines, tips, lineage, untilMs };
 }
 
 function headOf({ verified }: Graph, { line, state }: Tip): StoredHead {
@@ -112,15 +113,17 @@ function endOfLog(history: ArchivedHistory): StoredHead {
  * head is enough to keep a new cluster from passing over them.
  */
 function unreadableHead(found: EarlierData, readable: readonly StoredHead[]): StoredHead[] {
-  const { graph, listing, lines, untilMs } = found;
+  const { graph, listing, lines, lineage, untilMs } = found;
   const { prefix, contents } = graph.own;
   const ownerless = (timeMs: number, revision = 0): StoredHead => ({
     lineage: "",
     revision,
     time: new Date(timeMs).toISOString(),
   });
-  const artifacts = contents.backups.flatMap(({ kind, key, artifact }) => {
-    if (kind === "manifest" || artifact === undefined) return [];
+  const artifacts = contents.backups.flatMap((backup) => {
+    const { kind, key, artifact } = backup;
+    const isOfOther = kind === "unknown" || (kind === "storing" && backup.lineage !== lineage);
+    if (!isOfOther || artifact === undefined) return [];
     const timeMs = parseArtifactKey(`${prefix}${baseName(key)}`)?.timeMs ?? artifact.modifiedMs;
     return [{ ...ownerless(timeMs), key }];
   });

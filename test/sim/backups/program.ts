@@ -9,6 +9,7 @@ import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { survey } from "../../../src/backup/look-up/survey.ts";
 import {
   type ArchiveOptions,
   type JobOptions,
@@ -139,6 +140,7 @@ export class Program extends Actor {
     if (o.kind === "standby") return standby(o, job, this.#machine());
     if (o.kind === "hand-over") return handOver(o, job);
     if (o.kind === "reopen") return reopen(o, job);
+    if (o.kind === "newest" && o.survey) return survey(o, o.survey, job);
     if (o.kind === "newest") return o.pair ? lookUpPair(o.cluster, o.pair, job) : runNewest(o, job);
     throw new Error(`the simulator does not run ${o.kind}`);
   }

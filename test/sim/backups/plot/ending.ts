@@ -1,9 +1,12 @@
 // After the faults: the archive must become complete again by itself, and the standby must catch up.
 
+import { covers, markOf } from "../../../../src/backup/graph/index.ts";
+import type { DataMark, Manifest } from "../../../../src/backup/types.ts";
 import type { Attempt } from "../checks/attempt.ts";
 import { stateText } from "../checks/claims.ts";
 import { hasResumed, hasUnrelated, haveIds } from "../checks/lines.ts";
 import { checkBound } from "../checks/retention.ts";
+import { Program } from "../program.ts";
 import { roundMs } from "../swarm.ts";
 import type { Stage } from "./stage.ts";
 
@@ -19,12 +22,44 @@ export async function checkEnding(stage: Stage): Promise<void> {
   site.cluster.startAll();
   stage.standby?.giveKeys();
   await world.sleep(15_000);
+  const earlier = scene.ledger.backups.filter(({ name }) => name === site.owner.name);
+  const manifests = earlier.flatMap(({ manifest }) => manifest ?? []);
+  const { revision } = site.life.last;
   await (swarm.isArchived ? checkHealing(stage) : checkLastBackup(stage));
   await checkStandby(stage);
+  await checkSurvey(stage, manifests, revision);
   if (swarm.windowMs > 120_000 || !world.random.fork("ending").chance(30)) return;
   const restMs = 5 * Math.max(swarm.windowMs, swarm.maxAgeMs);
   await world.sleep(Math.max(0, calmMs + restMs - world.nowMs));
   checkBound(scene, site.life, restMs);
+}
+
+/**
+ * A new cluster that starts with the newest state gives up no head, and one that starts with any of
+ * the `earlier` backups does. The cluster had `revision` when those were stored.
+ */
+async function checkSurvey(
+  { scene, site, restores }: Stage,
+  earlier: readonly Manifest[],
+  revision: number,
+): Promise<void> {
+  const fail = (how: string): void => scene.world.fail("the survey agrees with a restore", how);
+  const { name } = site.owner;
+  const args = ["newest", `--cluster=${name}`, "--survey=asking"];
+  const command = { name: "newest", clock: scene.clocks.of("job"), args } as const;
+  const { heads, message } = (await new Program(scene, command).ended) ?? {};
+  const attempt = await restores.run({ name, target: { kind: "newest" } });
+  const { restored, report } = attempt ?? {};
+  if (!restored || !report?.manifest) return;
+  if (!heads?.length) return fail(`the restore has succeeded, and the survey says: ${message}`);
+  // Of a damaged storage, the survey also reports what no restore can take.
+  if (scene.ledger.isHarmed(name) || !site.life.had(restored)) return;
+  const passes = (start: DataMark): boolean => heads.every((it) => covers(start, it));
+  const start = markOf(report.manifest, report.reached);
+  if (!passes(start)) fail(`${JSON.stringify(start)} does not cover ${JSON.stringify(heads)}`);
+  const outdated = restored.revision > revision && earlier.find((it) => passes(markOf(it)));
+  if (outdated) fail(`${JSON.stringify(markOf(outdated))} covers ${JSON.stringify(heads)}`);
+  scene.world.count("surveys");
 }
 
 /** A restore gives the backup that was just taken, or the save has warned of its refusal. */
