@@ -87,7 +87,7 @@ test("an encrypted log has its restore's mark, when idle, merged and after a gap
   const identity = await generateX25519Identity();
   writeFileSync(join(cluster.folder, "key"), identity);
   const decrypt = `--identity-file=${join(cluster.folder, "key")}`;
-  const flags = [...cluster.flags, schedule, `--recipient=${await identityToRecipient(identity)}`];
+  const flags = [...cluster.flags, schedule, `--encrypt-to=${await identityToRecipient(identity)}`];
   const newest = async () => (await readArchive(store)).histories.at(-1)!;
 
   async function archive(): Promise<void> {
