@@ -41,7 +41,14 @@ import type { ArchiveOptions } from "../options.ts";
 import { retention } from "../retention/housekeeping.ts";
 import { Wake } from "../wake.ts";
 import type { JobText } from "../wording.ts";
-import { BaseTooSlow, baseReason, firstBaseDeadlineMs, sinceBase, siteReason, takeBase } from "./base.ts";
+import {
+  BaseTooSlow,
+  baseReason,
+  firstBaseDeadlineMs,
+  sinceBase,
+  siteReason,
+  takeBase,
+} from "./base.ts";
 import { checkOtherWriter, rejectDivergedBases } from "./checks.ts";
 import { forbidsPlainLog, newestOwn } from "./histories.ts";
 import type { LogReader, UpkeepRequests } from "./log-reader.ts";

@@ -47,7 +47,10 @@ const ordered: Record<string, readonly [DataMark, DataMark]> = {
     mark(withOrigin(original, lineOf("a", 15)), 20),
     mark(original, 10),
   ],
-  "a restore in place to a lower revision": [mark(inPlace, 30, { revision: 2 }), mark(original, 10)],
+  "a restore in place to a lower revision": [
+    mark(inPlace, 30, { revision: 2 }),
+    mark(original, 10),
+  ],
   "a second restore from the same source": [mark(sibling, 50), mark(inPlace, 30)],
   "a cluster that was created from the data": [mark(recreated, 30), mark(original, 10)],
   "that cluster, beside a report that names the whole family": [

@@ -263,7 +263,10 @@ describe("the log of another site", { concurrency: true }, () => {
       "Unknown",
       async ({ history }, { memory }) => {
         const note = { format: "quoin-archive-handover/v1", says: "Taken", history: history.id };
-        memory.plant(`${prefix}archive/handovers/h.outcome.json`, Buffer.from(JSON.stringify(note)));
+        memory.plant(
+          `${prefix}archive/handovers/h.outcome.json`,
+          Buffer.from(JSON.stringify(note)),
+        );
       },
     ],
     "is not awaited once it has moved to this site": [

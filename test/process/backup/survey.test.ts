@@ -98,7 +98,8 @@ test("an encrypted log has its restore's mark, when idle, merged and after a gap
     // This write raises no revision.
     await fetch(`${cluster.members[0]!.endpoint}/v2/keys/last?value=1`, { method: "PUT" });
     await archiver.complete();
-    const isIdle = async () => (await newest()).segments.slice(-1).some((it) => it.after === it.last);
+    const isIdle = async () =>
+      (await newest()).segments.slice(-1).some((it) => it.after === it.last);
     await until("an empty segment", isIdle);
   }
 
@@ -160,7 +161,9 @@ test("a copy keeps the site, and the latest release goes on with our storage", {
   const second = join(cluster.folder, "second");
   const copy = [directory, second, "--cluster=ns/c", "--lineage=l", schedule];
   await succeeded(startJobWith(at("b"), "copy", ...copy).ended);
-  assert.deepEqual(await headsIn(second), [{ ...markOf(manifest!), key: manifest?.key, site: "a" }]);
+  assert.deepEqual(await headsIn(second), [
+    { ...markOf(manifest!), key: manifest?.key, site: "a" },
+  ]);
 
   await using theirs = new Archiver(flags, at("a"), entry);
   await cluster.client.kv.put("key", "1");
