@@ -275,8 +275,6 @@ export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "ta
   readonly kind: "newest";
   readonly pair?: PairQuestion;
   readonly survey?: SurveyQuestion;
-  /** Asks only for what the name had before this lineage. */
-  readonly beforeLineage?: string;
 }
 
 /** The cluster that asks what its name had before it. */

@@ -68,12 +68,6 @@ export async function runJob(
         );
       if (options.survey !== undefined)
         return (await import("./look-up/survey.ts")).survey(options, options.survey, job);
-      if (options.beforeLineage !== undefined)
-        return (await import("./look-up/earlier.ts")).findEarlier(
-          options,
-          options.beforeLineage,
-          job,
-        );
       return (await import("./look-up/newest.ts")).runNewest(options, job);
     case "verify": {
       const { source, verify: kind, scratchDir } = options;

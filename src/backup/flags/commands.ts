@@ -248,7 +248,6 @@ export const backupCommands = {
       lineage,
       ...["--other-side=NS/NAME", "--keep=own|other", "--may-begin"].map(pairFlag),
       flag("--survey=LINEAGE", "", { hidden: true }),
-      flag("--before-lineage=ID", "", { hidden: true }),
       ...storageFlags,
     ],
   },

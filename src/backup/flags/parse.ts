@@ -98,7 +98,6 @@ function commandOptions(
         ...optional("target", archiveTargetOf(flags, env)),
         ...optional("pair", pairQuestionOf(flags)),
         ...optional("survey", surveyOf(flags, destination, env)),
-        ...optional("beforeLineage", flags.get("before-lineage")),
       };
     case "verify": {
       const verify = flags.oneOf("verify", ["Checksum", "Restore"]) ?? "Checksum";

@@ -11,8 +11,8 @@ import {
   parseJobReport,
   standbyStatusMessage,
 } from "../../../src/backup/index.ts";
-import { findEarlier } from "../../../src/backup/look-up/earlier.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
+import { survey } from "../../../src/backup/look-up/survey.ts";
 import { encodeWithFacts, failureReport, warningField } from "../../../src/backup/report.ts";
 import { type HistoryChoice, noticeOf } from "../../../src/backup/standby/history-choice.ts";
 import { option, say, spansOf, type Wording } from "../../../src/backup/wording.ts";
@@ -54,7 +54,7 @@ async function realReports(): Promise<JobReport[]> {
     const targetTime = new Date(msOf(45)).toISOString();
     for (const target of [undefined, { targetTime }, { targetRevision: 45 }, { targetIndex: 45 }])
       reports.push(await reportOf(runNewest({ cluster, ...(target && { target }) }, bucket.job)));
-    reports.push(await findEarlier({ cluster }, "unknown", bucket.job));
+    reports.push(await survey({ cluster }, { lineage: "unknown" }, bucket.job));
     const graph = await bucket.graph("dr/orders/");
     for (const { backups } of graph.lines.filter((it) => it.backups.length > 0)) {
       const written = { graph, uri: "s3://b", nowMs: msOf(3600) };
