@@ -7,6 +7,7 @@ import type { Clocks } from "../../../src/backup/archiver/times.ts";
 import { PlainTextRefused } from "../../../src/backup/catalog/plain-text.ts";
 import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
+import { siteOf } from "../../../src/backup/flags/recurring.ts";
 import { type Job, Steps } from "../../../src/backup/job.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { survey } from "../../../src/backup/look-up/survey.ts";
@@ -18,7 +19,6 @@ import {
 import { failureReport } from "../../../src/backup/report.ts";
 import type { RestoreMachine } from "../../../src/backup/restore/member.ts";
 import { restore } from "../../../src/backup/restore/restore.ts";
-import { siteOf } from "../../../src/backup/flags/recurring.ts";
 import { save } from "../../../src/backup/save/save.ts";
 import { standby } from "../../../src/backup/standby/standby.ts";
 import { handOver } from "../../../src/backup/switchover/hand-over.ts";

@@ -5,6 +5,7 @@ import type { Life } from "../model/life.ts";
 import type { Scene } from "../scene.ts";
 import { roundMs } from "../swarm.ts";
 import type { Attempt } from "./attempt.ts";
+import { mayWaitForOriginal, refusesCopy } from "./copies.ts";
 import type { StoredBackup, StoredSegment } from "./ledger.ts";
 import {
   hasBackdatedLine,
@@ -19,7 +20,6 @@ import {
   mayHaveSuccessor,
   shownLives,
 } from "./lines.ts";
-import { mayWaitForOriginal, refusesCopy } from "./copies.ts";
 import { isRevisionClaimed } from "./results.ts";
 
 export function checkRefusal(scene: Scene, attempt: Attempt): void {

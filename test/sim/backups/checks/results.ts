@@ -7,6 +7,7 @@ import type { Scene } from "../scene.ts";
 import { timeText } from "../world.ts";
 import type { Attempt } from "./attempt.ts";
 import { isDated, isSurelyBefore, stateText } from "./claims.ts";
+import { passedOriginal } from "./copies.ts";
 import { isListed, type StoredBackup } from "./ledger.ts";
 import {
   firstStoreMs,
@@ -18,7 +19,6 @@ import {
   surelyDivergedByBackups,
   sureSuccessor,
 } from "./lines.ts";
-import { passedOriginal } from "./copies.ts";
 import { passedRival } from "./rivals.ts";
 
 /** A sentence about what is wrong. */
