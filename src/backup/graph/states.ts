@@ -41,27 +41,27 @@ export const overlap = (a: readonly string[], b: readonly string[]): boolean =>
   a.some((it) => b.includes(it));
 
 /** Where a cluster runs. Equal Service names in two Kubernetes have one address, so the site counts too. */
-export interface Place {
+export interface ClusterPlace {
   readonly addressHashes: readonly string[];
   readonly site?: string | undefined;
 }
 
-export const placeOf = ({ origin }: { readonly origin?: BackupOrigin }): Place => ({
+export const placeOf = ({ origin }: { readonly origin?: BackupOrigin }): ClusterPlace => ({
   addressHashes: origin?.places ?? [],
   site: origin?.site,
 });
 
 /** Whether both have recorded the same site. */
-export const areInOneSite = (a: Place, b: Place): boolean =>
+export const areInOneSite = (a: ClusterPlace, b: ClusterPlace): boolean =>
   a.site !== undefined && a.site === b.site;
 
 /** Whether they have recorded different sites. A missing site proves neither this nor `areInOneSite`. */
-export const areInTwoSites = (a: Place, b: Place): boolean =>
+export const areInTwoSites = (a: ClusterPlace, b: ClusterPlace): boolean =>
   a.site !== undefined && b.site !== undefined && a.site !== b.site;
 
-export const areAtOnePlace = (a: Place, b: Place): boolean =>
+export const areAtOnePlace = (a: ClusterPlace, b: ClusterPlace): boolean =>
   overlap(a.addressHashes, b.addressHashes) && !areInTwoSites(a, b);
 
 /** Whether the records prove that they ran at different places. Older releases record no address. */
-export const areAtTwoPlaces = (a: Place, b: Place): boolean =>
+export const areAtTwoPlaces = (a: ClusterPlace, b: ClusterPlace): boolean =>
   a.addressHashes.length > 0 && b.addressHashes.length > 0 && !areAtOnePlace(a, b);

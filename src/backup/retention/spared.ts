@@ -14,12 +14,12 @@ import {
   areInOneSite,
   areInTwoSites,
   beginMsOf,
+  type ClusterPlace,
   forksOf,
   type Graph,
   hasSavedSince,
   hasStoredSince,
   type Line,
-  type Place,
   placeOf,
   replacementsOf,
   type StoredState,
@@ -136,7 +136,7 @@ function ofLiveOriginals({ graph, own, lines }: Sparing): StoredState[] {
 /** What the line has stored from other addresses or sites. That may be its original's, if its disk is a copy. */
 function ofEarlierPlaces(sparing: Sparing, line: Line): StoredState[] {
   const { graph, own, lines, run } = sparing;
-  const here: Place = { ...line, site: (line === own && run.site) || line.site };
+  const here: ClusterPlace = { ...line, site: (line === own && run.site) || line.site };
   const earlier = line.backups.filter((it) => areAtTwoPlaces(placeOf(it), here));
   if (earlier.length === 0) return [];
   const byPlace = Map.groupBy(earlier.toReversed(), (it) => JSON.stringify(placeOf(it)));
