@@ -171,7 +171,7 @@ test("the week of a replaced cluster that has saved again begins with the next r
   const line = { id: "c", since: msOf(13 * daySeconds), parent: "b", replaces: ["b", "a"] };
   staging.writer = { origin: { identity: { id: "c", parents: ["b"] }, line, places: ["here"] } };
   for (const day of range(13, 19)) await staging.save(day);
-  assert.deepEqual(await staging.storedDays(), [2, 12, 19]);
+  assert.deepEqual(await staging.storedDays(), [0, 2, 12, 19]);
   for (const day of range(20, 21)) await staging.save(day);
   assert.deepEqual(await staging.storedDays(), [21]);
 });
