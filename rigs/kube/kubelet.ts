@@ -320,6 +320,13 @@ export interface Ending {
 /** How Job pods exit, by component. Undefined keeps the pod running. */
 export const endings = new Map<string, (pod: Pod) => Ending | undefined>();
 
+/** A survey finds no earlier data, unless a test says otherwise. */
+export function surveyFindsNothing(): Ending {
+  const report = { outcome: "Succeeded", message: "Nothing.", heads: [], seconds: {} };
+  return { exitCode: 0, message: JSON.stringify(report) };
+}
+endings.set("survey-job", surveyFindsNothing);
+
 const succeeds = (): Ending => ({ exitCode: 0, message: "" });
 
 const unscheduled = { type: "PodScheduled", status: "False", message: "1 Insufficient memory." };

@@ -12,8 +12,9 @@ import {
   skip,
   startOperator,
 } from "../../../rigs/kube/environment.ts";
-import { type Ending, endings } from "../../../rigs/kube/kubelet.ts";
+import { type Ending, endings, surveyFindsNothing } from "../../../rigs/kube/kubelet.ts";
 import { until } from "../../../rigs/until.ts";
+import { markOf } from "../../../src/backup/index.ts";
 import {
   conditionOf,
   type EtcdBackup,
@@ -96,6 +97,45 @@ test("one manifest starts empty on the first day, and from the backup later", {
   assert.deepEqual([status?.ancestors, status?.startedEmpty], [["old", "older"], undefined]);
   await noLookUps("again");
   await api.delete(resources.etcdClusters, "default", "again");
+});
+
+test("a cluster without bootstrap waits beside its backups, and its patch restores them", {
+  skip,
+}, async (t) => {
+  await using _operator = startOperator();
+  const clusterRef = { name: "guarded" };
+  const stored = (pod: Pod) => ({
+    ...manifest(pod),
+    key: key.replace("/a/", "/guarded/"),
+    lineage: "old",
+    startTime: "2026-01-01T00:00:00Z",
+  });
+  const reports = (pod: Pod): Ending => says({ ...done, manifest: stored(pod) });
+  answer(reports);
+  endings.set("seed-job", reports);
+  endings.set("survey-job", (pod) => says({ ...done, heads: [markOf(stored(pod))] }));
+  t.after(() => endings.set("survey-job", surveyFindsNothing).delete("seed-job"));
+  await api.create(resources.etcdBackupSchedules, makeSchedule("guarded", { clusterRef }));
+  await api.create(resources.etcdClusters, make("guarded", { replicas: 1 }));
+  const { message } = await until("the stop", async () => {
+    const ready = conditionOf(await getCluster("guarded"), "Ready");
+    return ready?.reason === "EarlierDataFound" && ready;
+  });
+  assert.deepEqual(await owned(resources.statefulSets, "guarded"), []);
+
+  const patch = JSON.parse(/ -p '(.*)'$/m.exec(message)?.[1] ?? "");
+  patch.spec.bootstrap.restore.revisionBump = revisionBump;
+  await api.patch(resources.etcdClusters, "default", "guarded", patch);
+  const { status } = await settled("guarded", 1);
+  const { revision, site, mark } = status?.firstStart?.data ?? {};
+  assert.deepEqual([revision, site, mark?.lineage], [7, "Unknown", "old"]);
+  await until("the Jobs to go", async () =>
+    (await owned<Job>(resources.jobs, "guarded")).every(
+      (it) => !it.metadata.name.startsWith("survey-"),
+    ),
+  );
+  await api.delete(resources.etcdBackupSchedules, "default", "guarded");
+  await api.delete(resources.etcdClusters, "default", "guarded");
 });
 
 test("an EtcdRestore finds the backups of a schedule that was created again", {

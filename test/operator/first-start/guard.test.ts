@@ -143,6 +143,17 @@ test("an old survey lets no cluster start", async () => {
   }
 });
 
+test("a stop stays in status while a slow survey is repeated", async () => {
+  const world = new Site(undefined, { p: [newest] }).scheduled("p");
+  await world.outcome();
+  world.answers.set("p", undefined);
+  world.nowMs += 300_000;
+  assert.equal(await world.outcome(), "EarlierDataFound");
+  assert.equal(await world.paste(/ annotate /), "SearchingStorage");
+  world.answers.clear();
+  assert.equal(await world.outcome(), "empty");
+});
+
 test("a state that arrives after the lookup is taken without a person", async () => {
   for (const restore of [{}, startEmpty, { source: { location: at("p") } }]) {
     const world = new Site(restore, { p: restore === startEmpty ? [] : [old] }).scheduled("p");

@@ -27,6 +27,7 @@ import { bootstrapTransition } from "../seed/source.ts";
 import type { Plan } from "../types.ts";
 import { consentCommand, isGiven, mayGrow, type StartingData, unmatchedValue } from "./consents.ts";
 import {
+  awaitSurvey,
   awaitSurveys,
   headLines,
   headsOf,
@@ -62,6 +63,11 @@ function emptySide(facts: Facts): Pick<Plan, "firstStart"> {
 const isOfOwnName = ({ cluster }: Facts, { restore }: Transition): boolean =>
   restore !== undefined && backedUpCluster(cluster, restore.source) === sideOf(cluster);
 
+/** A source with a key has had no lookup, which would have shown its lineages and its site. */
+const mayBeOfOtherSite = (facts: Facts, transition: Transition): boolean =>
+  isOfOwnName(facts, transition) &&
+  (transition.lineages === undefined || isOtherSite(facts, transition.site));
+
 /** Downloads nothing of another site before it may be taken. This site's own data is not delayed. */
 function awaitOtherSite(facts: Facts): Plan | undefined {
   const transition = bootstrapTransition(facts);
@@ -84,7 +90,9 @@ function decide(facts: Facts, start: Plan): Plan {
   const heads = headsOf(findings);
   const wait = awaitSurveys(facts, findings);
   if (wait !== undefined) return wait;
-  if (transition && job && filled === undefined) return repeatSeedJob(job);
+  const isLost = transition !== undefined && job !== undefined && filled === undefined;
+  if (isLost && (heads.length > 0 || mayBeOfOtherSite(facts, transition)))
+    return repeatSeedJob(job);
   const location = transition?.restore?.source.location;
   const uri = location && storageUri(location, location.key ?? "");
   const mark = filled?.manifest && markOf(filled.manifest, filled.reached);
@@ -95,6 +103,8 @@ function decide(facts: Facts, start: Plan): Plan {
   if ("stop" in verdict) return verdict.stop;
   const objection = objectToLosses(facts, findings, { mark, uri });
   if (objection !== undefined) return objection;
+  const old = findings.find((it) => it.state === "Old");
+  if (old !== undefined) return awaitSurvey(old);
   const { site } = verdict;
   const state = mark && { revision: mark.revision, time: mark.time, mark };
   const data = uri === undefined ? undefined : { uri, ...state, ...(site && { site }) };
@@ -165,7 +175,11 @@ function objectToLosses(
   return askAbout(facts, losses, start);
 }
 
-function askAbout(facts: Facts, losses: readonly GivenUpState[], start: StartingData): Plan | undefined {
+function askAbout(
+  facts: Facts,
+  losses: readonly GivenUpState[],
+  start: StartingData,
+): Plan | undefined {
   const heads = losses.flatMap(({ head, consent }) => (isGiven(facts, consent) ? [] : head));
   if (heads.length === 0) return undefined;
   const consents = losses.map(({ consent }) => consent);

@@ -39,7 +39,11 @@ export const headsOf = (findings: readonly FolderFinding[]): FoundHead[] =>
   findings.flatMap(({ heads }) => heads);
 
 /** The states that are newer than `start`, or unrelated to it. The highest revision comes first. */
-export function lossesOf(facts: Facts, heads: readonly FoundHead[], start: StartingData): GivenUpState[] {
+export function lossesOf(
+  facts: Facts,
+  heads: readonly FoundHead[],
+  start: StartingData,
+): GivenUpState[] {
   const isGrowing = heads.some(mayGrow);
   return heads
     .filter((head) => !(start.mark && covers(start.mark, head)))
@@ -100,14 +104,17 @@ export function unreadable(
   );
 }
 
-/** Keeps a new cluster waiting until every folder has a valid result, or the user leaves it out. */
+/** Keeps a new cluster waiting until every folder has a result, or the user leaves it out. */
 export function awaitSurveys(facts: Facts, findings: readonly FolderFinding[]): Plan | undefined {
   const summary =
     "this cluster has not started, because a storage that may have its data cannot be read";
   const stuck = unreadable(facts, findings, summary, "To start without reading it");
   if (stuck !== undefined) return stopStart("SearchStuck", stuck);
   const pending = findings.find((it) => it.state === "Pending");
-  if (pending === undefined) return undefined;
+  return pending && awaitSurvey(pending);
+}
+
+export function awaitSurvey(pending: FolderFinding): Plan {
   const { message } = explain(
     `looking for earlier data in ${pending.folder.uri}`,
     "If another Kubernetes has an open log there, it takes up to six minutes to see whether that still grows",

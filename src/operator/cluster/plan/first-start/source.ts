@@ -32,7 +32,7 @@ import type { Plan } from "../types.ts";
 import { type Consent, consentCommand, isNamed, unmatchedValue } from "./consents.ts";
 import { awaitSurveys, headLines, headsOf, lossesOf, stateText, stopStart } from "./objections.ts";
 import { schedulesOf } from "./record.ts";
-import { type FoundHead, findingsOf } from "./surveys.ts";
+import { type FolderFinding, type FoundHead, findingsOf } from "./surveys.ts";
 
 /** Tools create the objects of one manifest in any order, and some give up on a Degraded one. */
 const scheduleGraceMs = 30_000;
@@ -94,12 +94,14 @@ function borrowing(facts: Facts, restore: BootstrapRestore): CompletedRestore {
 
 const isBucket = ({ storage }: Folder): boolean => storage.pvc === undefined;
 
+const isRead = ({ state }: FolderFinding): boolean => state === "Read" || state === "Old";
+
 function chooseFolder(facts: Facts, restore: BootstrapRestore): Folder | Plan {
   const [first, ...others] = scheduleFolders(facts.cluster, schedulesOf(facts));
   if (first === undefined) return awaitSchedule(facts);
   const findings = findingsOf(facts);
   const heads = headsOf(findings);
-  const isEmpty = heads.length === 0 && findings.every((it) => it.state === "Read");
+  const isEmpty = heads.length === 0 && findings.every(isRead);
   if (isEmpty && ![first, ...others].some(isBucket)) return emptyVolumes(first);
   if (others.length === 0) return first;
   const wait = awaitSurveys(facts, findings);
@@ -108,7 +110,7 @@ function chooseFolder(facts: Facts, restore: BootstrapRestore): Folder | Plan {
   const named = history === undefined ? undefined : heads.find((it) => it.history === history);
   // Without any state, the lookup proves that a bucket is empty, or says what it has.
   const buckets = findings.filter((it) => isBucket(it.folder));
-  const fallback = heads[0] ?? buckets.find((it) => it.state === "Read") ?? buckets[0];
+  const fallback = heads[0] ?? buckets.find(isRead) ?? buckets[0];
   return named?.folder ?? newestFolder(facts, heads) ?? fallback?.folder ?? first;
 }
 

@@ -40,8 +40,11 @@ export interface FolderFinding {
   readonly folder: Folder;
   /** From the last survey that has read the folder. */
   readonly heads: readonly FoundHead[];
-  /** `Pending` means that a survey has yet to end, which may be the repetition of an old one. */
-  readonly state: "Read" | "Pending" | "Unreadable";
+  /**
+   * `Old` means that the last result may still stop a cluster, but lets none start. So a stop stays
+   * in status while its survey is repeated.
+   */
+  readonly state: "Read" | "Old" | "Pending" | "Unreadable";
   /** Why it is `Unreadable`. */
   readonly problem?: string;
   readonly job: ObservedStandaloneJob | undefined;
@@ -71,7 +74,8 @@ function findingOf(facts: Facts, folder: Folder): FolderFinding {
   const isValid = current && (!isBeforeStart(facts) || ageMs(facts, current) < validMs);
   if (isValid && current.problem === undefined) return { ...known, state: "Read" };
   const problem = job?.stuck ? `Job ${job.name} does not run: ${job.stuck}` : current?.problem;
-  return problem ? { ...known, state: "Unreadable", problem } : { ...known, state: "Pending" };
+  if (problem) return { ...known, state: "Unreadable", problem };
+  return { ...known, state: current ? "Old" : "Pending" };
 }
 
 /** Returns a step or nothing, never a wait, so that the surveys run beside all other work. */
