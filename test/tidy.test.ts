@@ -269,7 +269,7 @@ const layersByFolder = {
     ["pair"],
     ["first-start"],
     ["base.ts", "forming"],
-    ["recovery"],
+    ["recovery", "after-loss"],
     ["status"],
     ["plan.ts"],
     ["index.ts"],

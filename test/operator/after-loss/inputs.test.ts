@@ -97,7 +97,8 @@ test("a problem of the prediction ends BackupReady, unless the backups have one 
       ...observedWith({}, {}, backups),
       cluster: cluster({ afterLoss }),
     });
-    const { status, reason } = conditionOf(plan, "BackupReady") ?? {};
+    const { status, reason } =
+      conditionOf({ ...schedule(), status: plan.status }, "BackupReady") ?? {};
     return `${status} ${reason}`;
   };
   const waits = { outcome: "Waits", message: "the cluster would wait" } as const;

@@ -119,6 +119,7 @@ const cases: Record<string, readonly [Case, string]> = {
         clusterToken: "lin",
         transition: {
           kind: "Restore",
+          request: "bootstrap/1",
           phase: "Completed",
           phases: [{ phase: "Growing", startTime: ago(1) }],
           token: "lin",

@@ -56,8 +56,10 @@ function silentFor(hours: number, spec: Partial<EtcdBackupScheduleSpec> = {}): O
   return observedSchedule({ schedule: nightly, cronJob, backups });
 }
 
-const reasonOf = (observed: ObservedSchedule): string | undefined =>
-  conditionOf(planSchedule(observed), "BackupReady")?.reason;
+const readinessOf = (observed: ObservedSchedule) =>
+  conditionOf({ ...observed.schedule, status: planSchedule(observed).status }, "BackupReady");
+
+const reasonOf = (observed: ObservedSchedule): string | undefined => readinessOf(observed)?.reason;
 
 /** Writes the status, and applies the CronJob. */
 function reconciled(observed: ObservedSchedule): ObservedSchedule {
@@ -82,7 +84,7 @@ const edited = (
 test("BackupReady is False after two missed runs, unless rpoSeconds sets the limit", () => {
   assert.equal(reasonOf(silentFor(45)), "UpToDate");
   assert.equal(reasonOf(silentFor(69)), "RunsMissed");
-  assert.equal(conditionOf(planSchedule(silentFor(90 * 24)), "BackupReady")?.status, "False");
+  assert.equal(readinessOf(silentFor(90 * 24))?.status, "False");
   assert.equal(reasonOf(silentFor(69, { rpoSeconds: 100 * 3600 })), "UpToDate");
   assert.equal(reasonOf(silentFor(45 * 24, { schedule: "@monthly" })), "RunsMissed");
   assert.equal(reasonOf(silentFor(30 * 24, { schedule: "@monthly" })), "UpToDate");
@@ -123,7 +125,11 @@ test("no run is due in a hibernation, and runs count from its end", () => {
   assert.equal(reasonOf({ ...silent, cluster: hibernated }), "UpToDate");
   const available = { type: "Available", status: "True", reason: "QuorumHealthy" } as const;
   const woken = (hours: number) =>
-    cluster({ conditions: [{ ...available, message: "", lastTransitionTime: ago(hours) }] });
+    cluster({
+      conditions: [
+        { ...available, message: "", observedGeneration: 1, lastTransitionTime: ago(hours) },
+      ],
+    });
   assert.equal(reasonOf({ ...silent, cluster: woken(1) }), "UpToDate");
   assert.equal(reasonOf({ ...silent, cluster: woken(60) }), "RunsMissed");
 });

@@ -23,7 +23,7 @@ export type NamedSecret =
 /** By name. A Secret that is absent here was not read, and counts as sound. */
 export type NamedSecrets = ReadonlyMap<string, NamedSecret>;
 
-export async function reduceNamedSecret(secret: Secret | undefined): Promise<NamedSecret> {
+async function reduceNamedSecret(secret: Secret | undefined): Promise<NamedSecret> {
   if (secret === undefined) return { kind: "Missing" };
   const owner = secret.metadata.ownerReferences?.find((it) => it.apiVersion === apiVersion);
   if (owner !== undefined) return { kind: "Generated", owner: `${owner.kind} ${owner.name}` };

@@ -4,7 +4,7 @@ import type { Facts } from "../facts/facts.ts";
 import { predictLoss } from "./predict.ts";
 import type { LossFacts } from "./types.ts";
 
-export function lossFactsOf({ cluster, observed, context }: Facts): LossFacts {
+function lossFactsOf({ cluster, observed, context }: Facts): LossFacts {
   const { schedules = [], sourceSchedule, namedSecrets: secrets, confinement } = observed;
   return {
     cluster,
