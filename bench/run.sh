@@ -25,6 +25,7 @@
 #
 #   run.sh disaster [FLAGS]   a restore after the loss of all volumes (e2e/timings/disaster.ts)
 #   run.sh losses [FLAGS]     the writes that a disaster loses (e2e/timings/losses.ts)
+#   run.sh recovery [FLAGS]   a first start, and a recovery from the same files (e2e/timings/recovery.ts)
 #   run.sh promotion [FLAGS]  a standby's promotion (e2e/timings/promotion.ts)
 #   run.sh switchover [FLAGS] the pause in a switchover (e2e/timings/switchover.ts)
 #   run.sh waits [FLAGS]      a recovery beside clusters that wait (e2e/timings/waits.ts)
@@ -38,6 +39,6 @@ node=node_modules/.bin/node
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
 case "${1:-}" in everyday | sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
-case "${1:-}" in disaster | losses | promotion | switchover | waits) exec $node "e2e/timings/$1.ts" "${@:2}" ;; esac
+case "${1:-}" in disaster | losses | promotion | recovery | switchover | waits) exec $node "e2e/timings/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"
 if [ $# = 0 ]; then $node bench/backup.ts; fi

@@ -17,7 +17,7 @@ const rounds = [
   // These change nothing outside their namespace, and may kill their operator.
   {
     names: `backup/{backup,backup-copy,continuous,copy,disaster,found-again,long-work,point-in-time}
-      backup/restore-sizes import/* members/{change,full-volumes,life,quorum-loss,refuse,scale}
+      backup/{restore-sizes,same-files} import/* members/{change,full-volumes,life,quorum-loss,refuse,scale}
       pairs/{certificates,open,password} tls/*
       helm hosting monitoring outside platform readme resource-quota users`,
     hasOwnOperator: true,
