@@ -731,6 +731,8 @@ spec:
                       type: string
                 possiblyStale: {type: boolean, description: "The cluster had no quorum, so acknowledged writes may be missing."}
                 warning: {type: string, description: "The backup is stored, but a restore may refuse or may not give the wanted data."}
+                outlook: {type: string, description: "What a restore would have taken just after this backup. Newest means this backup or a later state. Unverified and Other come with a warning."}
+                site: {type: string, description: "Stands for the Kubernetes that the backup was taken in."}
                 progress:
                   description: How far the Job's present step is.
                   type: object
@@ -1477,7 +1479,7 @@ spec:
                   description: While true, no new backup and no new check of reverify starts. A running Job continues.
                   type: boolean
                 immediate:
-                  description: Takes one backup as soon as the schedule is created, unless it is created suspended.
+                  description: Takes one backup as soon as the schedule is created, unless it is created suspended. A restored cluster and a new destination are backed up at once without it.
                   type: boolean
                 startingDeadlineSeconds:
                   description: How late a backup may start after its scheduled time. A later one is skipped.
@@ -1770,7 +1772,7 @@ spec:
                   description: >-
                     The maximum age of the newest verified backup (recovery point objective). BackupReady is False when the
                     backup is older. With continuous, status.archive.completeTime counts if it is newer. The minimum is 60,
-                    or 30 with continuous.
+                    or 30 with continuous. Without this field, BackupReady is False after two missed runs.
                   type: integer
                   format: int64
             status:
@@ -1812,6 +1814,20 @@ spec:
                         mode: {type: string}
                         until: {type: string, format: date-time}
                 consecutiveFailures: {type: integer, format: int32}
+                stored:
+                  description: The newest state that this schedule has stored. The cluster's status.afterLoss is predicted from it.
+                  type: object
+                  properties:
+                    folder: {type: string, description: "After an edit of the destination, it is the old one until the new one has a state."}
+                    time: {type: string, format: date-time, description: "Absent while the archive grows. archive.completeTime then has the time."}
+                    key: {type: string, description: "Set for a backup."}
+                    revision: {type: integer, format: int64, description: "Set for a backup."}
+                    history: {type: string, description: "Set for the archive."}
+                    lineage: {type: string}
+                    site: {type: string, description: "Stands for the Kubernetes that has stored it."}
+                    encrypted: {type: boolean}
+                    recipients: {type: array, items: {type: string}, description: "A backup's public keys. A long key is abbreviated."}
+                    problem: {type: string, description: "Why a restore would not take it unasked: Unverified or Ambiguous."}
                 reverify:
                   description: The last check of spec.reverify that went through all backups.
                   type: object
@@ -1835,6 +1851,22 @@ spec:
                     restoreProblem: {type: string, description: "Set if a plain restore from the second storage would refuse, or lack the newest backup."}
                     consecutiveFailures: {type: integer, format: int32}
                     lastSuccessfulTime: {type: string, format: date-time}
+                extra:
+                  description: The cluster and the destination as they were last seen. A change can make the schedule take a backup out of turn.
+                  type: object
+                  properties:
+                    clusterID: {type: string}
+                    storage: {type: string, description: "A digest of the destination's address."}
+                    hibernated: {type: boolean}
+                    due:
+                      description: The backup that the schedule owes. Absent once it or a later one has succeeded.
+                      type: object
+                      properties:
+                        cause: {type: string, description: "Immediate, Restored, Moved or Woken."}
+                        since: {type: string, format: date-time}
+                        backup: {type: string, description: "The EtcdBackup of the present or next try."}
+                        failures: {type: integer, format: int32, description: "The tries end after 30 failures."}
+                        retryTime: {type: string, format: date-time}
                 archive:
                   description: The last report of the archiver of spec.continuous. It stays when the archiver or the cluster is gone.
                   type: object
@@ -1872,6 +1904,7 @@ spec:
                     proofProblem: {type: string, description: "Set while the newest proof has failed."}
                     unproven: {type: string, description: "Why no proof runs. NoDrill: spec.verify is not Restore. NoPrivateKey: encryption.identitySecretRef is not set."}
                     upkeepProblem: {type: string, description: "Set while a new base, merging or expiry keeps failing, while clocks disagree, and while another cluster's history makes a restore ambiguous. The log is still archived."}
+                    hasRestoreProblem: {type: boolean, description: "A restore would refuse, or lack this cluster's newest state. upkeepProblem says why."}
                     successor:
                       description: A standby that was promoted from the cluster while that is open, and that stores in this storage.
                       type: object
@@ -2945,18 +2978,18 @@ spec:
                       enum: [Refuse, Adopt, Discard]
                     restore:
                       description: >-
-                        Starts the cluster from a backup of any cluster, or from an etcd snapshot file. It can be changed until
-                        the first member's volume is filled. Later changes have no effect.
+                        Starts the cluster from the newest state in the storages of its schedules. With a source, it starts from a backup of
+                        any cluster, or from an etcd snapshot file. It can be changed until the first member's volume is filled. Later changes have no effect.
                       type: object
-                      required: [source]
                       x-kubernetes-validations:
                         # With oldSelf, these rules and those of source let a manifest be applied over the fields of a restore or
                         # a switchover. See src/operator/cluster/plan/recovery/DESIGN.md#merged-restores.
                         - rule: >-
-                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || (has(self.source.location) && !has(self.source.location.key)) ||
+                            !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' ||
+                            (has(self.source.location) ? !has(self.source.location.key) : !has(self.source.backupRef) && !has(self.source.scheduleRef)) ||
                             ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
                           optionalOldSelf: true
-                          message: "give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
+                          message: "remove the source, give a source.location without key, or set ifNoBackup to Wait: only a search of the storage can prove that there is no backup"
                         - rule: >-
                             !has(self.ifNoBackup) || self.ifNoBackup == 'Wait' || !has(self.source.location) || !has(self.source.location.pvc) ||
                             ((has(self.standby) || self.source.?location.?key.hasValue()) && (oldSelf.?standby.hasValue() || oldSelf.?source.?location.?key.hasValue()))
@@ -3009,19 +3042,23 @@ spec:
                               enum: [IfSourceStopped, Force]
                         ifNoBackup:
                           description: >-
-                            Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if the storage was read and
+                            Wait (the default) keeps looking for a backup. StartEmpty starts an empty cluster if every storage was read and
                             holds nothing of the cluster, so that one manifest serves the first day and a disaster.
                           type: string
                           enum: [Wait, StartEmpty]
                         source:
-                          description: The backup to restore. Set exactly one of backupRef, scheduleRef and location.
+                          description: >-
+                            The backup to restore. Without backupRef, scheduleRef and location, the cluster's schedules give the storages,
+                            the keys and the job settings.
                           type: object
+                          # The previous release's operator reads the source's fields without checking that there is a source.
+                          default: {}
                           x-kubernetes-validations:
                             - rule: >-
-                                [has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1 ||
+                                [has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() <= 1 ||
                                 (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
                               optionalOldSelf: true
-                              message: "name exactly one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
+                              message: "name at most one source: backupRef (an EtcdBackup), scheduleRef (the newest verified backup of an EtcdBackupSchedule) or location (a bucket or volume)"
                             - rule: >-
                                 !has(self.location) || !has(self.location.key) || !(has(self.location.cluster) || has(self.location.lineage)) ||
                                 (has(self.location) && (oldSelf.?location.?key.hasValue() || oldSelf.?location.?cluster.hasValue()))
@@ -4041,32 +4078,74 @@ spec:
                 bootstrapped: {type: boolean, description: "True once the cluster has had all its members."}
                 startedEmpty: {type: string, description: "Set if ifNoBackup let the cluster start empty. It identifies that spec.bootstrap.restore."}
                 emptyStart:
-                  description: Set if the cluster found no data and started empty, until it is restored from another cluster's backup.
+                  description: Set by earlier operators after an empty start. This one converts it to firstStart.
                   type: object
                   properties:
-                    time: {type: string, description: "When it started. Absent if an older operator started it, and EarlierDataFound is then only a Warning."}
-                    lookedIn: {type: string, description: The storage location that had nothing.}
+                    time: {type: string}
+                    lookedIn: {type: string}
                     searches:
-                      description: The searches for earlier data in the other folders that the source and the schedules name.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                firstStart:
+                  description: What the cluster first started with. Absent for a standby, an import and adopted volumes.
+                  type: object
+                  properties:
+                    time: {type: string, description: "When it started. Absent if an older operator did not record that, and EarlierDataFound is then only a Warning."}
+                    data:
+                      description: The restored data. Absent if the cluster started empty.
+                      type: object
+                      properties:
+                        uri: {type: string, description: "The backup, or the base of the replayed log."}
+                        revision: {type: integer, format: int64, description: "Its last revision, before the bump. Absent for a file without a manifest."}
+                        time: {type: string, description: The time of that state.}
+                        site:
+                          description: >-
+                            Silent or Lost if another Kubernetes wrote it: that site's log had stopped growing, or a user has consented.
+                            Unknown if the data does not record its site. Absent for this site's data, and for that of another name.
+                          type: string
+                        mark: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Whose data it is.}
+                    settled:
+                      description: The last 32 folders that have no earlier data, or whose data was given up. They are not read again.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
+                    replaced: {type: boolean, description: "A restore in place has brought another cluster's data since."}
+                guard:
+                  description: What the search for earlier data of this name has found. Absent once every folder is settled.
+                  type: object
+                  properties:
+                    surveys:
+                      description: The last result for each folder.
                       type: array
                       x-kubernetes-list-type: atomic
                       items:
                         type: object
                         properties:
-                          uri: {type: string, description: The storage location.}
-                          time: {type: string, description: When the search ended.}
+                          uri: {type: string, description: The folder.}
+                          time: {type: string, description: When its Job ended.}
+                          job: {type: string, description: The UID of its Job.}
                           digest: {type: string, description: Identifies the settings of its Job.}
-                          result: {type: string, description: "Nothing, Found, Failed or ImageTooOld."}
-                          earlier:
-                            description: The data that was found.
-                            type: object
-                            properties:
-                              history: {type: string, description: The archived history that has it.}
-                              key: {type: string, description: The backup that has it.}
-                              revision: {type: integer, format: int64, description: Its last revision.}
-                              time: {type: string, description: The time of that state.}
+                          problem: {type: string, description: Why the folder could not be read.}
+                          heads:
+                            description: The stored states that no other has superseded.
+                            type: array
+                            x-kubernetes-list-type: atomic
+                            items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    lookedUpFor:
+                      description: The later states for which the lookup was last repeated.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 role: {type: string, description: "Primary, Standby, Closed or Superseded. A cluster that serves outside a pair has none."}
                 backups: {type: string, description: "The reason of a schedule's failing condition. Otherwise OK, Idle while there is nothing to back up, or None without a schedule."}
+                consent:
+                  description: The present spec.pair.consent, and when the operator first saw it. Of two sides that were started by consent, the one with the later consent gets the epoch.
+                  type: object
+                  required: [value, since]
+                  properties:
+                    value: {type: string}
+                    since: {type: string, format: date-time}
                 settledConsents:
                   description: The last values of spec.pair.consent that have matched here, or that may be meant for other members. They cause no warning.
                   type: array
@@ -4075,6 +4154,31 @@ spec:
                 version: {type: string, description: "The version that applies while the spec names none."}
                 image: {type: string, description: "The image that applies while the spec names none."}
                 upgradeImage: {type: string, description: "Unused. Earlier operators have set it."}
+                site: {type: string, description: "Identifies this Kubernetes by a hash of its API server's CA. The cluster's backups record it."}
+                dataOrigin:
+                  description: The restore, promotion or recovery that made the present members. Absent if they began in another way.
+                  type: object
+                  properties:
+                    token: {type: string, description: The clusterToken of those members.}
+                    kind: {type: string, description: "Backup, Archive, Promotion or Recovery."}
+                    time: {type: string, format: date-time, description: When their first member began to serve.}
+                    from: {type: string, description: "The backup's key, the cluster of the archive, or the member whose disk was kept."}
+                    stateTime: {type: string, format: date-time, description: "The time of the restored state, if it is known."}
+                afterLoss:
+                  description: What the same manifests and Secrets would give if the namespace were lost now.
+                  type: object
+                  properties:
+                    outcome:
+                      description: >-
+                        Newest means that the newest stored state comes back unasked. Waits means that the cluster waits for a person.
+                        Empty means that it starts without data, and Older that it starts with an earlier state.
+                      type: string
+                    reason: {type: string, description: Names the cause of any outcome but Newest.}
+                    message: {type: string, description: Says the same in words.}
+                    folder: {type: string, description: Where the newest state is. Set only for Newest.}
+                    problem:
+                      description: What you can mend today, and how. While it is set, BackupReady of the cluster's schedules is False.
+                      type: string
                 podIds:
                   description: Assigned if pods leave their user and group ids to admission, as on OpenShift. Absent if they run as 65532.
                   type: string
@@ -4277,7 +4381,7 @@ spec:
                     number: {type: integer, format: int64, description: "Absent until the storage shows the claim."}
                     scope: {type: string, description: "The other side and the storage for which the number counts."}
                     confirmedAt: {type: string, format: date-time, description: "When the operator last saw the claim succeed."}
-                    forcedAt: {type: string, format: date-time, description: "Since when the members serve by a consent. They claim once the storage answers."}
+                    forcedAt: {type: string, format: date-time, description: "The time of the consent by which the members serve. They claim once the storage answers."}
                 handover:
                   description: The last handover that the operator has taken from the spec, or has found on the members.
                   type: object
@@ -4411,6 +4515,11 @@ spec:
                   properties:
                     kind: {type: string, enum: [Restore, Recovery]}
                     request: {type: string, description: '<namespace>/<name>/<uid> of an EtcdRestore, bootstrap/<digest>, or an incident.'}
+                    usedRestores:
+                      description: Digests of the EtcdRestore names that the restored backup has recorded.
+                      type: array
+                      maxItems: 100
+                      items: {type: string}
                     lineages:
                       description: The lineage of the restored backup, then its ancestors.
                       type: array
@@ -4438,6 +4547,7 @@ spec:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
+                    site: {type: string, description: "The Kubernetes that wrote the backup, if the lookup of a new cluster has found it."}
                     sizes:
                       description: The sizes of the backup, if they were known before the restore.
                       type: object
@@ -4463,6 +4573,11 @@ spec:
                           completionTime: {type: string, format: date-time}
                           message: {type: string}
                     message: {type: string}
+                inheritedRestores:
+                  description: Digests of the EtcdRestore names that the data had used before it was restored into this cluster. Those names do not run here.
+                  type: array
+                  maxItems: 100
+                  items: {type: string}
                 failedRestores:
                   description: Restores in place that failed or were rejected. Their names do not run on an EtcdCluster that was created again.
                   type: array
@@ -4676,7 +4791,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 source:
-                  description: The backup to restore. Set exactly one of backupRef, scheduleRef and location.
+                  description: The backup to restore.
                   type: object
                   x-kubernetes-validations:
                     - rule: "[has(self.backupRef), has(self.scheduleRef), has(self.location)].filter(x, x).size() == 1"
