@@ -28,7 +28,8 @@ async function headsIn(
   return parseJobReport(text)!.heads!;
 }
 
-const choices = (heads: readonly StoredHead[]) => heads.map((it) => it.key ?? it.history);
+const choices = (heads: readonly Pick<StoredHead, "key" | "history">[]) =>
+  heads.map((it) => it.key ?? it.history);
 
 const stranger = (id: string, second: number): Writer => ({
   lineage: id,
