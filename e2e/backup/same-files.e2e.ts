@@ -47,7 +47,12 @@ async function apply({ prefix, restore, schedule }: Files): Promise<void> {
     spec,
   });
   const items = [
-    { apiVersion: "v1", kind: "Secret", metadata: inNamespace("backup-key"), stringData: { identity } },
+    {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: inNamespace("backup-key"),
+      stringData: { identity },
+    },
     custom("EtcdCluster", orders.name, {
       replicas: 1,
       storage: { size: "1Gi" },
@@ -193,10 +198,14 @@ test(
     await restores.begin("undo", orders.name, request);
     await restores.reaches("undo", "Completed");
     const revision = `jsonpath={.status.lastArtifact.revision}`;
-    await until("a backup of the restored cluster", async () => {
-      const last = await orders.kubectl("get", "etcdbackupschedule", "nightly", "-o", revision);
-      return Number(last) > (mistaken?.artifact?.revision ?? 0);
-    }, 150);
+    await until(
+      "a backup of the restored cluster",
+      async () => {
+        const last = await orders.kubectl("get", "etcdbackupschedule", "nightly", "-o", revision);
+        return Number(last) > (mistaken?.artifact?.revision ?? 0);
+      },
+      150,
+    );
 
     await applyToNewNamespace(files);
     await orders.settled(1);

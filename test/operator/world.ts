@@ -59,6 +59,7 @@ import type { MemberQuota } from "../../src/operator/etcd/index.ts";
 import { refusalsInTexts } from "../../src/operator/etcd/member-status.ts";
 import {
   apiVersion,
+  controllerRef,
   type DisruptionBudget,
   type EtcdCluster,
   type EtcdClusterSpec,
@@ -70,7 +71,6 @@ import {
   type Service,
   type StatefulSet,
   type V1PodSpec,
-  controllerRef,
 } from "../../src/operator/types/index.ts";
 import { Surveys } from "./first-start/surveys.ts";
 import { Issuer } from "./tls/issuers.ts";
@@ -648,7 +648,8 @@ export class World {
       case "adopt": {
         const secret = step.target === "Secret" ? this.secrets.get(step.name) : undefined;
         const ownerReferences = [controllerRef(this.cluster)];
-        if (secret) this.putSecret({ ...secret, metadata: { ...secret.metadata, ownerReferences } });
+        if (secret)
+          this.putSecret({ ...secret, metadata: { ...secret.metadata, ownerReferences } });
         return;
       }
       case "patchVolume": {

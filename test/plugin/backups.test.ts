@@ -383,8 +383,8 @@ test("the restore that EarlierDataFound prints has the whole storage, the key an
     for (const [choice, source] of [
       [{ key }, { location: { ...storage, key } }],
       [{ history: "h" }, { location: { ...storage, cluster: "old/orders" }, history: "h" }],
-    ]) {
-      const flags = restoreFlags(target, folder, { ...choice });
+    ] as const) {
+      const flags = restoreFlags(target, folder, choice);
       const { request } = await quoin(`restore orders ${flags.join(" ")}`, { objects });
       assert.deepEqual(request?.spec, {
         mode: "InPlace",

@@ -55,7 +55,10 @@ export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
 
   ["test/process/{backup/restore-access,cluster/quorum-loss,readme}.test.ts", "quick"],
   ["test/process/backup/{copied-snapshot,jobs}.test.ts", "ci"],
-  ["test/process/cluster/{fake-members,first-auth,kept-authority,mixed-cluster,paused-leader}.test.ts", "ci"],
+  [
+    "test/process/cluster/{fake-members,first-auth,kept-authority,mixed-cluster,paused-leader}.test.ts",
+    "ci",
+  ],
   ["test/process/cluster/{sick,three-members,upgrade}.test.ts", "ci"],
   ["test/process/disk/{damage,defrag,moved-folders,read-ahead}.test.ts", "ci"],
   ["test/process/{archive/page,start-stop/systemd-page,switchover/page}.test.ts", "ci"],

@@ -8,9 +8,6 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { root } from "../../../rigs/checkout.ts";
 import { admin } from "../../../rigs/kube/api-server.ts";
-import { pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
-import { labelCluster } from "../../../src/operator/cluster/objects/index.ts";
-import { kubectl } from "../rig/deletions.ts";
 import {
   api,
   edit,
@@ -18,15 +15,18 @@ import {
   make,
   server,
   settled,
-  wake,
   skip,
   startOperator,
+  wake,
 } from "../../../rigs/kube/environment.ts";
+import { pathWithKubectl } from "../../../rigs/kube/kubectl.ts";
 import { until } from "../../../rigs/until.ts";
+import { labelCluster } from "../../../src/operator/cluster/objects/index.ts";
 import { resources, type Secret } from "../../../src/operator/types/index.ts";
 import { isIssuedBy, readCertificate } from "../../../src/pki/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
 import { Issuer } from "../../operator/tls/issuers.ts";
+import { kubectl } from "../rig/deletions.ts";
 import "../rig/server.ts";
 
 const field = async (secret: string, key: string): Promise<string> => {

@@ -113,7 +113,9 @@ test("an unreadable storage stops the cluster until it is read or skipped", asyn
       world.answers.set("p", answer);
       return world;
     };
-    const [mended, skipped, next] = [unread(), unread(), unread()];
+    const mended = unread();
+    const skipped = unread();
+    const next = unread();
     assert.equal(await mended.outcome(), "SearchStuck");
     mended.answers.clear();
     mended.nowMs += 20_000;

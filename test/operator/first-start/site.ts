@@ -89,7 +89,7 @@ export class Site extends World {
     const job = step.kind === "create" && step.object.kind === "Job" && (step.object as Job);
     const args = job ? argsOf(job) : "";
     const backups = this.backups[prefixOf(args)] ?? [];
-    if (job && job.metadata.name.startsWith("look-up-")) {
+    if (job?.metadata.name.startsWith("look-up-")) {
       const { name, annotations = {} } = job.metadata;
       const result = backups[0] ? { manifest: backups[0] } : { empty: true as const };
       const report: JobReport = { outcome: "Succeeded", message: "Done.", seconds: {}, ...result };

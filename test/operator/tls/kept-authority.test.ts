@@ -106,7 +106,10 @@ test("a CA that arrives before the first pod signs at once", () => {
 
 const arrivals: Record<string, (world: World) => Secret> = {
   "replaces the Secret": () => stripped(saved),
-  "is applied to the operator's Secret": (world) => ({ ...secretIn(world), data: { ...saved.data } }),
+  "is applied to the operator's Secret": (world) => ({
+    ...secretIn(world),
+    data: { ...saved.data },
+  }),
 };
 
 for (const [how, arriving] of Object.entries(arrivals)) {
@@ -142,7 +145,11 @@ test("a CA that was saved during a rotation admits the former CA's clients for a
 
 const wrongKey = { ...saved.data, "tls.key": secretIn(lost, "a-client").data?.["tls.key"] ?? "" };
 const unusable: Record<string, [nowMs: number, data: Secret["data"], message: RegExp]> = {
-  "has expired": [startMs + 11 * yearMs, saved.data, /^CertificateUnusable: .*a-ca expired at 2035/],
+  "has expired": [
+    startMs + 11 * yearMs,
+    saved.data,
+    /^CertificateUnusable: .*a-ca expired at 2035/,
+  ],
   "has a wrong key": [startMs, wrongKey, /^CertificateUnusable: .*a-ca needs a matching/],
 };
 
@@ -165,7 +172,10 @@ for (const [fault, [nowMs, data = {}, message]] of Object.entries(unusable)) {
 
 test("a kept CA near its end is used with a warning, and its deletion starts a rotation", () => {
   const world = settled(applied(startMs + 9.5 * yearMs, [stripped(saved)]));
-  assert.match(problemsOf(world), /^CertificateExpires: .*a-ca expires at 2035.*delete Secret a-ca/s);
+  assert.match(
+    problemsOf(world),
+    /^CertificateExpires: .*a-ca expires at 2035.*delete Secret a-ca/s,
+  );
   const client = application(world);
   world.secrets.delete("a-ca");
   assert.deepEqual([problemsOf(settled(world)), serves(world, client)], ["", true]);

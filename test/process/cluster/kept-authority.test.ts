@@ -79,7 +79,7 @@ test("a cluster with the kept CA serves an old application and an old EtcdUser, 
   await user.kv.put("/shop/b", "2");
   await assert.rejects(user.kv.put("/billing", ""), (it) => isEtcdError(it, "PermissionDenied"));
 
-  using stranger = connect({ ...filesOf(secretOfUser(formed())), ca: files.ca });
+  using stranger = connect({ ...filesOf(secretOfUser(formed())), ca: files.ca! });
   await assert.rejects(stranger.kv.put("/shop/c", "3", { signal: AbortSignal.timeout(3000) }));
   assert.equal((await root.kv.get("/shop/", { prefix: true })).kvs.length, 2);
 });

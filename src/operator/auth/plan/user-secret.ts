@@ -4,7 +4,13 @@ import { createHmac } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { passwordBytesMax } from "../../../lib/secrets/password-limit.ts";
 import { parsePeriod } from "../../../lib/text/duration.ts";
-import { isIssuedBy, joinBundles, isKeyOf, readCertificate, splitBundle } from "../../../pki/index.ts";
+import {
+  isIssuedBy,
+  isKeyOf,
+  joinBundles,
+  readCertificate,
+  splitBundle,
+} from "../../../pki/index.ts";
 import {
   authoritySecretName,
   certificateDuration,

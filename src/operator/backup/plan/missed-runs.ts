@@ -30,7 +30,8 @@ export function hasMissedRuns(observed: ObservedSchedule): boolean {
   );
   // Once runs were missed, only a run ends the problem. An edit does not.
   const before = conditionOf(schedule, "BackupReady");
-  if (before?.reason === "RunsMissed" && lastRunMs < latestMs(before.lastTransitionTime)) return true;
+  if (before?.reason === "RunsMissed" && lastRunMs < latestMs(before.lastTransitionTime))
+    return true;
   const { schedule: times, timeZone } = schedule.spec;
   const ready = conditionOf(schedule, "Ready");
   const isInPlace =

@@ -87,14 +87,18 @@ function grantsInUse(facts: Facts): ClusterGrant[] {
 export function grantsOf(facts: Facts): ClusterGrant[] {
   const { cluster, observed } = facts;
   const inUse = grantsInUse(facts);
-  return distinct([...grantsInSpec(facts.cluster), ...issuerGrants(facts, () => true), ...inUse]).filter(
-    (grant) => mayUse(observed.confinement, cluster, grant, has(inUse, grant)),
-  );
+  return distinct([
+    ...grantsInSpec(facts.cluster),
+    ...issuerGrants(facts, () => true),
+    ...inUse,
+  ]).filter((grant) => mayUse(observed.confinement, cluster, grant, has(inUse, grant)));
 }
 
 /** Leaves out what the cluster neither has nor may get, because that is reported as a refusal. */
 export function unlistedProblem(facts: Facts): Problem | undefined {
-  const unlisted = grantsInSpec(facts.cluster).filter((it) => !isListed(facts.observed.confinement, it));
+  const unlisted = grantsInSpec(facts.cluster).filter(
+    (it) => !isListed(facts.observed.confinement, it),
+  );
   if (unlisted.length === 0) return undefined;
   const held = [...grantsOf(facts), ...grantsInUse(facts)];
   const kept = unlisted.filter((it) => has(held, it));

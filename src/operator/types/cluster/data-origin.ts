@@ -17,7 +17,8 @@ export function dataOriginOf({ status = {} }: WithStatus): DataOrigin | undefine
     return kept?.token === token ? kept : undefined;
   const { restore, reached, survivor } = transition;
   const record = { token, time: grown.startTime };
-  if (restore === undefined) return { ...record, kind: "Recovery", ...(survivor && { from: survivor }) };
+  if (restore === undefined)
+    return { ...record, kind: "Recovery", ...(survivor && { from: survivor }) };
   const { key, cluster } = restore.source.location ?? {};
   const backupMs = parseArtifactKey(key?.split("/").slice(-3).join("/") ?? "")?.timeMs;
   const stateTime = reached?.time ?? (backupMs === undefined ? undefined : timeText(backupMs));

@@ -46,7 +46,10 @@ export function knownStates(facts: LossFacts): KnownState[] {
 const surveyedStates = ({ cluster }: LossFacts): StoredStatus[] =>
   (cluster.status?.guard?.surveys ?? []).flatMap(({ uri: folder, heads = [] }) =>
     heads.slice(0, 1).map(({ time, revision, lineage, key, history, site, isUnverified }) => ({
-      ...{ folder, time, revision, lineage },
+      folder,
+      time,
+      revision,
+      lineage,
       ...(history ? { history } : key && { key }),
       ...(site && { site }),
       ...(isUnverified && { problem: "Unverified" as const }),

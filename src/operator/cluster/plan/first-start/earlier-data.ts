@@ -24,9 +24,9 @@ import { competingEpoch } from "../pair/lost.ts";
 import type { Plan } from "../types.ts";
 import { consentCommand, isGiven, unmatchedValue } from "./consents.ts";
 import {
+  type GivenUpState,
   headLines,
   headsOf,
-  type GivenUpState,
   lossesOf,
   ownPrefixAdvice,
   unreadable,

@@ -29,9 +29,9 @@ import { consentCommand, isGiven, mayGrow, type StartingData, unmatchedValue } f
 import {
   awaitSurvey,
   awaitSurveys,
+  type GivenUpState,
   headLines,
   headsOf,
-  type GivenUpState,
   lossesOf,
   ownPrefixAdvice,
   stateText,
