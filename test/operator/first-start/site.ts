@@ -86,7 +86,8 @@ export class Site extends World {
   }
 
   override act(step: Step, version?: string): void {
-    const job = step.kind === "create" && step.object.kind === "Job" && (step.object as Job);
+    const isJob = step.kind === "create" && step.object.kind === "Job";
+    const job = isJob ? (step.object as Job) : undefined;
     const args = job ? argsOf(job) : "";
     const backups = this.backups[prefixOf(args)] ?? [];
     if (job?.metadata.name.startsWith("look-up-")) {
