@@ -187,6 +187,19 @@ test("a seed's Job runs again if its report is lost", async () => {
   assert.deepEqual([await world.outcome(), world.seedJobs.length], ["x 9", 2]);
 });
 
+test("a seed's Job that always loses its report stops the cluster until it is deleted", async () => {
+  const world = new Site(byKey("p", newest.key), { p: [newest] });
+  await world.outcome(0);
+  for (let turn = 0; turn < 80; turn++) {
+    if (reconcile(world).plan.step === undefined) world.tick();
+    for (const job of world.jobs.values()) delete job.report;
+  }
+  assert.deepEqual([world.seedJobs.length, await world.outcome()], [4, "SeedJobFailed"]);
+  assert.match(world.message, /delete Job a-\S*init/);
+  world.jobs.clear();
+  assert.equal(await world.outcome(), "x 9");
+});
+
 test("without a source, the schedule gives the storage, the keys and the job", async () => {
   const resources = { limits: { memory: "99Mi" } };
   const job = { serviceAccountName: "backup", resources };
@@ -285,6 +298,34 @@ test("StartEmpty needs every folder empty, and a bucket among them", async () =>
   const filled = new Site(startEmpty, { volume: [newest] }).scheduled("p");
   assert.equal(await filled.scheduled("volume", volume).outcome(), "x 9");
   assert.equal(await new Site(undefined).scheduled("volume", volume).outcome(), "empty");
+});
+
+test("StartEmpty waits if any bucket keeps deleted backups", async () => {
+  for (const prefix of ["a", "b", "c"]) {
+    const world = new Site(startEmpty).scheduled("a").scheduled("b").scheduled("c");
+    world.lookUpReports.set(prefix, failure("NoVerifiedBackup"));
+    assert.deepEqual([await world.outcome(), world.volumes.size], ["RestoreSourceMissing", 0]);
+    world.lookUpReports.clear();
+    world.schedules = world.schedules.filter((it) => it.metadata.name !== prefix);
+    assert.equal(await world.outcome(), "empty");
+  }
+});
+
+test("a target is looked up in the folder whose log reaches it", async () => {
+  const latest = stored("x", 12);
+  for (const [source, prefix] of [
+    [{ targetRevision: 4 }, "old"],
+    [{ targetTime: stored("x", 4).startTime }, "old"],
+    [{ targetTime: stored("x", 7).startTime }, "new"],
+    [{ targetRevision: 10 }, "new"],
+  ] as const) {
+    const world = new Site({ source }, { daily: [latest], new: [newest], old: [old] });
+    world.scheduled("daily").scheduled("new").scheduled("old", { suspend: true });
+    world.answers.set("new", [headOf(newest, { history: "h2" })]);
+    world.answers.set("old", [headOf(old, { history: "h1" })]);
+    await world.outcome();
+    assert.ok(argsOf(world.lookUps[0]).includes(`--s3-prefix=${prefix}`), JSON.stringify(source));
+  }
 });
 
 test("an edit of the schedule before the seed is filled leaves nothing latched", async () => {

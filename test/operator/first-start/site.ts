@@ -54,6 +54,8 @@ export class Site extends World {
   readonly backups: Record<string, Manifest[]>;
   /** By prefix, in place of the newest backup. */
   readonly answers = new Map<string, SurveyAnswer>();
+  /** By prefix, in place of a lookup's usual result. */
+  readonly lookUpReports = new Map<string, JobReport>();
   readonly lookUps: Job[] = [];
   readonly seedJobs: Job[] = [];
   #lookUp: ObservedStandaloneJob | undefined;
@@ -93,7 +95,8 @@ export class Site extends World {
     if (job?.metadata.name.startsWith("look-up-")) {
       const { name, annotations = {} } = job.metadata;
       const result = backups[0] ? { manifest: backups[0] } : { empty: true as const };
-      const report: JobReport = { outcome: "Succeeded", message: "Done.", seconds: {}, ...result };
+      const usual: JobReport = { outcome: "Succeeded", message: "Done.", seconds: {}, ...result };
+      const report = this.lookUpReports.get(prefixOf(args)) ?? usual;
       const known = { name, uid: `look-up-${this.lookUps.push(job)}`, idleMs: 0, report };
       const digest = annotations[annotationTemplate] ?? "";
       this.#lookUp = { ...known, digest, state: "complete", controlled: true, deleting: false };

@@ -949,6 +949,10 @@ export interface EtcdClusterStatus {
   readonly guard?: {
     /** The last result for each folder. */
     readonly surveys?: readonly Survey[];
+    /** The schedules' folders in which a lookup has found nothing, not even a deleted version. */
+    readonly emptyBuckets?: readonly string[];
+    /** The UIDs of the first member's Jobs that were run again, because their reports were lost. */
+    readonly repeatedJobs?: readonly string[];
     /** The later states for which the lookup was last repeated. */
     readonly lookedUpFor?: readonly StoredHead[];
   };

@@ -21,7 +21,7 @@ import {
 } from "../../../types/index.ts";
 import { folderName, skipsGuard, storageUri, usesSchedules } from "../../objects/index.ts";
 import type { ObservedJob } from "../../observe/types.ts";
-import { type Facts, stepPlan, waitPlan } from "../facts/facts.ts";
+import { type Facts, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import { deleteJobStep } from "../job.ts";
 import { bootstrapTransition } from "../seed/source.ts";
 import type { Plan } from "../types.ts";
@@ -40,6 +40,8 @@ import {
 import { isBeforeStart, isOtherSite, sourceFolder, withSettled } from "./record.ts";
 import { judgeHeads, judgeRestored, siteWarning } from "./sites.ts";
 import { type FolderFinding, type FoundHead, findingsOf } from "./surveys.ts";
+
+const seedRepeatsMax = 3;
 
 /** Passes the seed's next step on, or replaces it with what must happen first. */
 export function guarded(facts: Facts, next: Plan | undefined): Plan | undefined {
@@ -92,7 +94,7 @@ function decide(facts: Facts, start: Plan): Plan {
   if (wait !== undefined) return wait;
   const isLost = transition !== undefined && job !== undefined && filled === undefined;
   if (isLost && (heads.length > 0 || mayBeOfOtherSite(facts, transition)))
-    return repeatSeedJob(job);
+    return repeatSeedJob(facts, job);
   const location = transition?.restore?.source.location;
   const uri = location && storageUri(location, location.key ?? "");
   const mark = filled?.manifest && markOf(filled.manifest, filled.reached);
@@ -119,11 +121,21 @@ function decide(facts: Facts, start: Plan): Plan {
 }
 
 /** A run that finds the volume filled reports what it holds, and downloads nothing. */
-function repeatSeedJob(job: ObservedJob): Plan {
+function repeatSeedJob({ status }: Facts, job: ObservedJob): Plan {
   const message = `the report of Job ${job.name} is lost: running it again`;
-  return job.deleting
-    ? waitPlan("Restoring", message)
-    : stepPlan(deleteJobStep(job), "Restoring", message);
+  const { repeatedJobs = [] } = status.guard ?? {};
+  if (job.deleting) return waitPlan("Restoring", message);
+  if (repeatedJobs.includes(job.uid)) return stepPlan(deleteJobStep(job), "Restoring", message);
+  if (repeatedJobs.length < seedRepeatsMax) {
+    const guard = { ...status.guard, repeatedJobs: [...repeatedJobs, job.uid] };
+    return stepPlan({ kind: "latch", set: { guard } }, "Restoring", message);
+  }
+  const advice = explain(
+    `Job ${job.name} keeps losing its report, so the operator cannot check the restored data`,
+    "The report is in the status of the Job's pod",
+    advise`To go on, let finished pods stay in this namespace, and delete Job ${job.name}`,
+  );
+  return stopPlan("SeedJobFailed", advice);
 }
 
 /** The lookup has read the source's own folder, if that let the cluster start empty. */

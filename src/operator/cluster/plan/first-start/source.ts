@@ -3,12 +3,15 @@
  * src/operator/cluster/plan/first-start/DESIGN.md#the-schedules-as-the-source.
  */
 
-import { covers } from "../../../../backup/index.ts";
+import { covers, newestOf } from "../../../../backup/index.ts";
 import {
   advise,
+  type BackupDestination,
   type BootstrapRestore,
   explain,
   explainStop,
+  hasTarget,
+  type RestoreSource,
   sideOf,
   withLines,
 } from "../../../types/index.ts";
@@ -17,6 +20,7 @@ import {
   borrowedLocation,
   digestOf,
   type Folder,
+  folderName,
   lenderOf,
   loaderSettings,
   readerSettings,
@@ -27,7 +31,7 @@ import {
   usesSchedules,
 } from "../../objects/index.ts";
 import { type Resolution, searchOf } from "../../observe/recovery/source.ts";
-import { type Facts, msSince, stopPlan, waitPlan } from "../facts/facts.ts";
+import { type Facts, msSince, stepPlan, stopPlan, waitPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
 import { type Consent, consentCommand, isNamed, unmatchedValue } from "./consents.ts";
 import { awaitSurveys, headLines, headsOf, lossesOf, stateText, stopStart } from "./objections.ts";
@@ -106,12 +110,46 @@ function chooseFolder(facts: Facts, restore: BootstrapRestore): Folder | Plan {
   if (others.length === 0) return first;
   const wait = awaitSurveys(facts, findings);
   if (wait !== undefined) return wait;
-  const { history } = restore.source;
-  const named = history === undefined ? undefined : heads.find((it) => it.history === history);
   // Without any state, the lookup proves that a bucket is empty, or says what it has.
   const buckets = findings.filter((it) => isBucket(it.folder));
-  const fallback = heads[0] ?? buckets.find(isRead) ?? buckets[0];
-  return named?.folder ?? newestFolder(facts, heads) ?? fallback?.folder ?? first;
+  const fallback = heads[0] ?? unprovenBuckets(facts)[0] ?? buckets.find(isRead) ?? buckets[0];
+  const log = hasTarget(restore.source) ? logOfTarget(heads, restore.source) : undefined;
+  return log?.folder ?? newestFolder(facts, heads) ?? fallback?.folder ?? first;
+}
+
+/** The log that ends first without ending before the target. Otherwise the one that ends last. */
+function logOfTarget(heads: readonly FoundHead[], source: RestoreSource): FoundHead | undefined {
+  const { history, targetTime = "", targetRevision = Number.POSITIVE_INFINITY } = source;
+  const named = history === undefined ? undefined : heads.find((it) => it.history === history);
+  // Between unrelated clusters, the user chooses.
+  if (named !== undefined || newestOf(heads) === undefined) return named;
+  const logs = heads
+    .filter((it) => (it.history ?? it.folder.schedule?.spec.continuous) !== undefined)
+    .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const reaches = ({ time, revision }: FoundHead): boolean =>
+    Date.parse(time) >= Date.parse(targetTime) || revision >= targetRevision;
+  return logs.find(reaches) ?? logs.at(-1);
+}
+
+/** A survey has read them, but only a lookup sees deleted versions. */
+const unprovenBuckets = (facts: Facts): FolderFinding[] =>
+  findingsOf(facts).filter(
+    (it) =>
+      isBucket(it.folder) &&
+      isRead(it) &&
+      !facts.status.guard?.emptyBuckets?.includes(it.folder.uri),
+  );
+
+/** Records that a lookup has found `storage` empty, if another bucket still needs its lookup. */
+export function passToNextBucket(facts: Facts, storage: BackupDestination): Plan | undefined {
+  const uri = folderName(storage, sideOf(facts.cluster));
+  const open = unprovenBuckets(facts).map((it) => it.folder.uri);
+  if (!open.includes(uri) || open.length === 1) return undefined;
+  const { guard } = facts.status;
+  const uris = findingsOf(facts).map((it) => it.folder.uri);
+  const emptyBuckets = uris.filter((it) => it === uri || guard?.emptyBuckets?.includes(it));
+  const set = { guard: { ...guard, emptyBuckets } };
+  return stepPlan({ kind: "latch", set }, "Restoring", `${uri} is empty: reading the next bucket`);
 }
 
 /** Whether a restore would take this state without further help. */
