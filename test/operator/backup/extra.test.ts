@@ -132,6 +132,23 @@ test("a restored cluster is backed up once, and neither that Job nor its copy ru
   assert.deepEqual(site.settle(), [], "a deleted EtcdBackup is not taken again");
 });
 
+test("the EtcdBackups stay while a restore is repeated, and the next run applies their limit", () => {
+  const site = running();
+  site.run("second");
+  site.run("third");
+  const names = (): string[] => site.backups.map((it) => it.metadata.name);
+  for (const token of ["t1", "t2", "t3", "t4", "t5"]) {
+    site.status = restored(token);
+    site.takesOne("restored");
+    assert.deepEqual(names().slice(0, 3), ["first", "second", "third"]);
+  }
+  const extras = names().slice(3);
+  assert.equal(extras.length, 3);
+  site.run("fourth");
+  site.settle();
+  assert.deepEqual(names(), [...extras.slice(1), "fourth"]);
+});
+
 test("a schedule that is created after a restore takes one backup, also with spec.immediate", () => {
   const failedLater = { transition: transition("t2", "Failed") };
   const clusters = [
