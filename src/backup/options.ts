@@ -268,7 +268,7 @@ export interface ReopenOptions extends HandoverOptions, Pick<SeedOptions, "revis
   readonly ifVoided?: true;
   /** The members are lost, so only the storage is changed. */
   readonly onlyVoid?: true;
-  readonly pair?: PairNames & Claimant;
+  readonly pair?: PairNames & Claimant & Pick<EpochClaimOptions, "chosenAt">;
 }
 
 export interface NewestOptions extends BackupChoice, Pick<RestoreJobOptions, "target"> {

@@ -71,7 +71,7 @@ export function pairQuestionOf(flags: FlagValues): PairQuestion | undefined {
 function reopeningPairOf(flags: FlagValues, env: Variables): ReopenOptions["pair"] {
   const names = pairNamesOf(flags, env);
   const claimant = claimantOf(env);
-  return names && claimant && { ...names, ...claimant };
+  return names && claimant && { ...names, ...claimant, ...optional("chosenAt", chosenAtOf(env)) };
 }
 
 export function claimOptions(flags: FlagValues, env: Variables): EpochClaimOptions {

@@ -629,6 +629,25 @@ for (const action of ["promote", "force"] as const) {
   });
 }
 
+for (const action of ["force", "reopen"] as const) {
+  test(`a start by consent does not overtake a later consent to ${action} that has reached the storage`, async () => {
+    const pair = await started();
+    await promote(pair);
+    if (action === "reopen") pair.sync(b);
+    await pair.settle();
+    pair.site(b).isCutOff = true;
+    adopt(pair, pair.site(b));
+    await pair.settle();
+    pair.apply(b, manifest(b, { consent: pair.advised(b, "force") ?? "" }));
+    await pair.wait(3600);
+    pair.apply(a, manifest(a, { consent: pair.advised(a, action) ?? "" }));
+    await pair.wait(60);
+    assert.deepEqual(serving(pair), sides);
+    assert.equal((await pair.bucket.epochs()).all.at(-1)?.side, a);
+    assert.equal(await endOutage(pair), a);
+  });
+}
+
 test("a forced side claims without its archiver", async () => {
   const pair = await started();
   Object.assign(pair.site(b), { isCutOff: true }).slow.add("archiver");

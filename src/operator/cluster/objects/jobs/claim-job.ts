@@ -35,7 +35,7 @@ export interface ClaimParams {
   readonly isAdopted?: boolean;
   /** When the user consented that the members serve without a claim (RFC 3339). */
   readonly forcedAt?: string | undefined;
-  /** When the user began their restore in place or recovery, if this side is the primary. */
+  /** When the user began the primary's restore in place or recovery, or consented to overtake. */
   readonly chosenAt?: string | undefined;
 }
 

@@ -2,7 +2,7 @@
  * Builds the Job that closes a cluster or opens it again. See
  * src/operator/cluster/plan/pair/DESIGN.md#handovers.
  */
-import { forceReopenVariable } from "../../../../backup/index.ts";
+import { forceReopenVariable, pairVariables } from "../../../../backup/index.ts";
 import {
   type ClusterHandover,
   controllerRef,
@@ -108,10 +108,13 @@ export function buildHandoverJob(
 }
 
 /** The claim of a pair's next epoch, and the user's consent if there is one. */
-const reopeningEnv = (cluster: EtcdCluster, handover: ClusterHandover): V1EnvVar[] => [
-  ...pairEnv(cluster, reopeningClaimId(cluster, handover)),
-  ...(handover.ifVoided ? [] : [{ name: forceReopenVariable, value: "true" }]),
-];
+function reopeningEnv(cluster: EtcdCluster, handover: ClusterHandover): V1EnvVar[] {
+  const claim = pairEnv(cluster, reopeningClaimId(cluster, handover));
+  if (handover.ifVoided) return claim;
+  // The phase began when the operator saw the consent.
+  const time = cluster.spec.pair ? [{ name: pairVariables.chosenAt, value: handover.since }] : [];
+  return [...claim, { name: forceReopenVariable, value: "true" }, ...time];
+}
 
 interface HandoverRun {
   readonly args: readonly string[];
