@@ -125,10 +125,15 @@ function outlivedBy(graph: Graph, line: Line): Line[] {
   return withReplaced(graph, [line]).filter(({ backups }) => ranMs >= silenceMsOf(backups));
 }
 
-/** A replaced line that has stored again is alive, and the lines that it has replaced are its own. */
+/**
+ * An original is alive if it has stored again, or if it was restored in its own site. The lines that
+ * it has replaced are its own.
+ */
 function ofLiveOriginals({ graph, own, lines }: Sparing): StoredState[] {
+  const heirsOf = (line: Line): Line[] =>
+    replacementsOf(graph, line).filter((it) => areInOneSite(it, line));
   const alive = lines
-    .flatMap((it) => sourcesOf(graph, it, "replaced"))
+    .flatMap((it) => [...sourcesOf(graph, it, "replaced"), ...heirsOf(it)])
     .filter((it) => !lines.includes(it) && !areInOneSite(it, own));
   return statesOf(withReplaced(graph, alive));
 }

@@ -134,6 +134,16 @@ for (const [first, second] of [["prod", "staging"], []]) {
   });
 }
 
+test("a copy spares an original that was restored in its own site before it could store again", async () => {
+  const folder = new Folder();
+  await folder.runAll(inSite(original, "prod"), [0, 1], keepAll);
+  const copy = inPlace("b", 2, ["a"], "staging");
+  await folder.run(copy, 2, keepOne);
+  await folder.run(inPlace("c", 3, ["a", "b"], "prod"), 3, keepAll);
+  await folder.runAll(copy, range(4, 12), keepOne);
+  assert.deepEqual(await folder.days(), [0, 1, 3, 12]);
+});
+
 test("a cluster that gets a new Kubernetes every night keeps the backups of a week", async () => {
   const folder = new Folder();
   await folder.run(inSite(original, "0"), 0, keepOne);
