@@ -4132,6 +4132,16 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                             items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    emptyBuckets:
+                      description: The schedules' folders in which a lookup has found nothing, not even a deleted version.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
+                    repeatedJobs:
+                      description: The UIDs of the first member's Jobs that were run again, because their reports were lost.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
                     lookedUpFor:
                       description: The later states for which the lookup was last repeated.
                       type: array
