@@ -4,18 +4,12 @@
  */
 
 import { covers, markOf } from "../../../../backup/index.ts";
-import { shellWord } from "../../../../lib/text/printable.ts";
 import {
-  type Advice,
   advise,
-  type BootstrapRestore,
   backedUpCluster,
   explain,
   type FirstStart,
   filledSeed,
-  hasTarget,
-  manualRemedy,
-  type Remedy,
   sideOf,
   type Transition,
 } from "../../../types/index.ts";
@@ -39,6 +33,7 @@ import {
 } from "./objections.ts";
 import { isBeforeStart, isOtherSite, sourceFolder, withSettled } from "./record.ts";
 import { judgeHeads, judgeRestored, siteWarning } from "./sites.ts";
+import { asksForNewest, takeNewest } from "./source-advice.ts";
 import { type FolderFinding, type FoundHead, findingsOf } from "./surveys.ts";
 
 const seedRepeatsMax = 3;
@@ -146,12 +141,6 @@ function recordOf(facts: Facts, data: FirstStart["data"], read: readonly string[
   return withSettled(start, [...read, ...(isRead ? [source.uri] : [])]);
 }
 
-function asksForNewest(restore: BootstrapRestore | undefined): restore is BootstrapRestore {
-  const { location, backupRef } = restore?.source ?? {};
-  const choice = backupRef ?? location?.key ?? location?.lineage;
-  return restore !== undefined && choice === undefined && !hasTarget(restore.source);
-}
-
 /** Whether a lookup that began now could find `head` in place of the start. */
 function isMissedByLookUp(facts: Facts, head: FoundHead, { mark }: StartingData): boolean {
   const { restore } = facts.intent;
@@ -197,6 +186,11 @@ function askAbout(
   const consents = losses.map(({ consent }) => consent);
   const goOn = consentCommand(facts, consents, "that stored data");
   const origin = start.mark ? `${stateText(start.mark)}, from ${start.uri}` : start.uri;
+  // The user has chosen among a folder's rivals. Without that choice, the lookup would ask again.
+  const taken = headsOf(findingsOf(facts)).filter((it) => start.mark && covers(start.mark, it));
+  const isOneOfRivals = heads.some(
+    ({ folder, isUnverified }) => !isUnverified && taken.some((it) => it.folder.uri === folder.uri),
+  );
   const advice = explain(
     start.uri === undefined
       ? "this cluster has not started, because it would be empty, and its schedules' storages have data of its name"
@@ -204,35 +198,9 @@ function askAbout(
     origin && `It would start with ${origin}`,
     ...headLines(facts, heads),
     unmatchedValue(facts, consents),
-    takeNewest(facts, heads),
+    !isOneOfRivals && takeNewest(facts, heads),
     heads.some((it) => isOtherSite(facts, it.site)) && ownPrefixAdvice,
     advise`To start ${origin ? "with the chosen data" : "empty"} all the same, ${goOn}`,
   );
   return stopStart("EarlierDataFound", advice);
-}
-
-/** Without a source, the restore takes the newest state of all schedules. */
-function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | undefined {
-  const { restore } = facts.intent;
-  const cleared = Object.fromEntries(Object.keys(restore?.source ?? {}).map((it) => [it, null]));
-  const patch = (source: object, more: object = {}): Remedy => {
-    const { namespace, name } = facts.cluster.metadata;
-    const body = JSON.stringify({ spec: { bootstrap: { restore: { source, ...more } } } });
-    return manualRemedy(
-      `run kubectl -n ${namespace} patch etcdcluster ${name} --type=merge -p ${shellWord(body)}`,
-    );
-  };
-  const inGit = "make this edit in your files too, and";
-  if (asksForNewest(restore) && usesSchedules(restore)) {
-    const { folder, key } = heads.find((it) => it.isUnverified && it.key) ?? {};
-    const named = folder && patch({ location: { ...folder.storage, key } });
-    return named && advise`To try the backup that is not verified, ${named}`;
-  }
-  // These were meant for the old source's files.
-  const hasOwnKey = heads.every((it) => it.folder.schedule?.spec.encryption?.identitySecretRef);
-  const more = {
-    ...(hasOwnKey && restore?.encryption && { encryption: null }),
-    ...(restore?.skipHashCheck && { skipHashCheck: null }),
-  };
-  return advise`To take the newest state, ${inGit} ${patch(cleared, more)}`;
 }

@@ -1,0 +1,101 @@
+/** The commands that change spec.bootstrap.restore.source of a cluster that cannot start. */
+
+import { shellWord } from "../../../../lib/text/printable.ts";
+import {
+  type Advice,
+  advise,
+  type BackupDestination,
+  type BootstrapRestore,
+  editRemedy,
+  hasReason,
+  hasTarget,
+  type JobFailure,
+  manualRemedy,
+  type Remedy,
+  withLines,
+} from "../../../types/index.ts";
+import { skipsGuard, usesSchedules } from "../../objects/index.ts";
+import type { Facts } from "../facts/facts.ts";
+import type { NoBackup } from "../seed/look-up.ts";
+import { headsOf } from "./objections.ts";
+import { isBeforeStart, schedulesOf } from "./record.ts";
+import { type FoundHead, findingsOf } from "./surveys.ts";
+
+export function asksForNewest(restore: BootstrapRestore | undefined): restore is BootstrapRestore {
+  const { location, backupRef } = restore?.source ?? {};
+  const choice = backupRef ?? location?.key ?? location?.lineage;
+  return restore !== undefined && choice === undefined && !hasTarget(restore.source);
+}
+
+function patchCommand({ cluster }: Facts, restore: object): Remedy {
+  const { namespace, name } = cluster.metadata;
+  const body = JSON.stringify({ spec: { bootstrap: { restore } } });
+  return manualRemedy(
+    `run kubectl -n ${namespace} patch etcdcluster ${name} --type=merge -p ${shellWord(body)}`,
+  );
+}
+
+/** The API server refuses StartEmpty beside a key or a history. */
+const withoutStartEmpty = ({ intent }: Facts): object =>
+  intent.restore?.ifNoBackup === "StartEmpty" ? { ifNoBackup: null } : {};
+
+const readsAllSchedules = ({ intent: { restore } }: Facts): boolean =>
+  asksForNewest(restore) && usesSchedules(restore);
+
+/** Without a source, the restore takes the newest state of all schedules. */
+export function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | undefined {
+  const { restore } = facts.intent;
+  if (readsAllSchedules(facts)) {
+    const { folder, key } = heads.find((it) => it.isUnverified && it.key) ?? {};
+    const source = folder && { location: { ...folder.storage, key } };
+    const command = source && patchCommand(facts, { source, ...withoutStartEmpty(facts) });
+    return command && advise`To try the backup that is not verified, ${command}`;
+  }
+  // These were meant for the old source's files.
+  const hasOwnKey = heads.every((it) => it.folder.schedule?.spec.encryption?.identitySecretRef);
+  const command = patchCommand(facts, {
+    source: Object.fromEntries(Object.keys(restore?.source ?? {}).map((it) => [it, null])),
+    ...(hasOwnKey && restore?.encryption && { encryption: null }),
+    ...(restore?.skipHashCheck && { skipHashCheck: null }),
+  });
+  return advise`To take the newest state, make this edit in your files too, and ${command}`;
+}
+
+/**
+ * The choice for a new cluster whose source cannot be restored. For example, retention has deleted
+ * the backup whose key stayed in Git.
+ */
+export function insteadOfSource(facts: Facts, failure?: JobFailure): Advice | undefined {
+  // The newest state would need that key too.
+  if (hasReason(failure, "KeyMissing")) return undefined;
+  if (!isBeforeStart(facts) || readsAllSchedules(facts)) return undefined;
+  const heads = headsOf(findingsOf(facts)).filter((it) => it.folder.schedule !== undefined);
+  return heads.length > 0 ? takeNewest(facts, heads) : undefined;
+}
+
+/** Adds what a new cluster's user can do about the result of a lookup in `storage`. */
+export function withLookUpAdvice(
+  facts: Facts,
+  storage: BackupDestination,
+  result: NoBackup,
+): NoBackup {
+  const { restore } = facts.intent;
+  if (restore === undefined || skipsGuard(facts.cluster)) return result;
+  const add = (choice: Advice | undefined): NoBackup =>
+    choice ? { ...result, message: withLines(result.message, choice) } : result;
+  if (result.kind === "empty") {
+    const startEmpty = editRemedy({ "spec.bootstrap.restore": null });
+    return add(insteadOfSource(facts) ?? advise`If the cluster is new, ${startEmpty}`);
+  }
+  const { failure } = result;
+  if (result.kind !== "failed" || failure === undefined) return result;
+  if (!hasReason(failure, "AmbiguousSource")) return add(insteadOfSource(facts, failure));
+  // Another cluster's schedule means other data than its storage does as a location.
+  const { scheduleRef } = restore.source;
+  const isOwn = schedulesOf(facts).some((it) => it.metadata.name === scheduleRef?.name);
+  const source = { location: storage, ...(isOwn && { scheduleRef: null }) };
+  const located = (isOwn || usesSchedules(restore)) && { source };
+  const edit = { ...located, ...withoutStartEmpty(facts) };
+  if (Object.keys(edit).length === 0) return result;
+  return add(advise`Before you set one of these fields, ${patchCommand(facts, edit)}`);
+}
