@@ -59,6 +59,11 @@ const searches: Readonly<Record<string, Search>> = {
     args: (seconds) => ["test/operator/advice/cli.ts", `--seconds=${seconds}`],
     fixedIn: "test/operator/advice/faults.sweep.test.ts",
   },
+  manifests: {
+    share: 1,
+    args: (seconds) => ["test/operator/manifest/cli.ts", `--seconds=${seconds}`],
+    fixedIn: "test/operator/manifest/seeds.sweep.test.ts",
+  },
   fuzz: {
     share: 1,
     args: (seconds) => ["tools/test-runner/fuzz.ts", String(seconds)],

@@ -24,12 +24,21 @@ import { standby } from "../../../src/backup/standby/standby.ts";
 import { handOver } from "../../../src/backup/switchover/hand-over.ts";
 import { lookUpPair } from "../../../src/backup/switchover/pair.ts";
 import { reopen } from "../../../src/backup/switchover/reopen.ts";
-import type { JobReport } from "../../../src/backup/types.ts";
+import type { Destination, JobReport } from "../../../src/backup/types.ts";
+import { verifyKey } from "../../../src/backup/verify/command.ts";
 import type { Logger } from "../../../src/ports/index.ts";
 import { checkProof } from "./checks/proofs.ts";
+import type { Files } from "./model/files.ts";
 import type { Image } from "./model/life.ts";
 import type { Scene } from "./scene.ts";
 import { Actor, type WallClock } from "./world.ts";
+
+/** The surroundings of a program that shares neither the scene's files nor its storage. */
+export interface Container {
+  readonly files: Files;
+  /** Opens the storage that the flags name. */
+  open(options: JobOptions, program: Program, signal: AbortSignal | undefined): Destination;
+}
 
 export interface Command {
   readonly name: string;
@@ -37,6 +46,7 @@ export interface Command {
   /** The arguments after `quoin backup`. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly container?: Container | undefined;
   readonly onStatus?: (status: never, program: Program) => void;
   /** Is called with each base that a replay has loaded. */
   readonly onLoad?: (image: Image) => void;
@@ -68,14 +78,18 @@ export class Program extends Actor {
     this.world.after(1, this, () => void this.#main().then((report) => this.#exit(report)));
   }
 
+  get files(): Files {
+    return (this.command.container ?? this.scene).files;
+  }
+
   get isStopping(): boolean {
     return this.#stop.signal.aborted;
   }
 
   /** Starts a child on the same machine. It gets a signal when this program ends. */
   spawn(args: readonly string[], env: Command["env"]): Program {
-    const { clock } = this;
-    const command = { name: "base", clock, args, env: { ...env, ...this.command.env } };
+    const { clock, container } = this.command;
+    const command = { name: "base", clock, container, args, env: { ...env, ...this.command.env } };
     const child = new Program(this.scene, command);
     this.children.push(child);
     return child;
@@ -102,13 +116,17 @@ export class Program extends Actor {
   }
 
   async #main(): Promise<JobReport> {
-    const { args, env = {} } = this.command;
+    const { args, env = {}, container } = this.command;
     const { signal } = this.#stop;
     const logger = this.#logger();
     try {
-      const o = parseOptions([...args, "--directory=/bucket"], env) as JobOptions;
+      const o = parseOptions(
+        container ? args : [...args, "--directory=/bucket"],
+        env,
+      ) as JobOptions;
+      const until = o.kind === "archive" ? undefined : signal;
       return await this.#run(o, {
-        destination: this.scene.storage.open(this, o.kind === "archive" ? undefined : signal),
+        destination: container?.open(o, this, until) ?? this.scene.storage.open(this, until),
         keys: await Keyring.load(o.keys),
         logger,
         signal,
@@ -121,7 +139,8 @@ export class Program extends Actor {
       // Of two archivers, only one may have keys. The other then has to refuse.
       const isDue =
         error instanceof PlainTextRefused &&
-        this.scene.ledger.backups.some(({ manifest }) => manifest?.encryption !== undefined);
+        (container !== undefined ||
+          this.scene.ledger.backups.some(({ manifest }) => manifest?.encryption !== undefined));
       if (!(error instanceof BackupError) || (error.code === "InvalidConfig" && !isDue))
         this.world.fail("nothing crashes", `${this.name}: ${(error as Error).stack}`);
       return failureReport(error, {});
@@ -142,12 +161,14 @@ export class Program extends Actor {
     if (o.kind === "reopen") return reopen(o, job);
     if (o.kind === "newest" && o.survey) return survey(o, o.survey, job);
     if (o.kind === "newest") return o.pair ? lookUpPair(o.cluster, o.pair, job) : runNewest(o, job);
+    if (o.kind === "verify" && typeof o.source === "string")
+      return verifyKey(o.source, job, { ...o, kind: o.verify, machine: this.#machine() });
     throw new Error(`the simulator does not run ${o.kind}`);
   }
 
   /** Only what the commands use themselves. The engine is behind the modelled replay. */
   #machine(): RestoreMachine {
-    const { files } = this.scene;
+    const { files } = this;
     const disk = {
       exists: async (path: string) => files.exists(path),
       list: async (dir: string) => files.list(dir),

@@ -10,11 +10,10 @@ import { throwIfInterrupted } from "../../../../src/backup/interruption.ts";
 import { isInRange } from "../../../../src/backup/object-keys.ts";
 import type { Destination, ListingRange, StoredObject } from "../../../../src/backup/types.ts";
 import type { SimRandom } from "../../random.ts";
+import type { Ledger } from "../checks/ledger.ts";
 import type { Program } from "../program.ts";
 import type { Scene } from "../scene.ts";
 import { Actor } from "../world.ts";
-
-const uri = "s3://bucket";
 
 type Request = "read" | "write" | "delete";
 
@@ -34,14 +33,20 @@ export const calmStorage: Readonly<StorageFaults> = {
   isFull: false,
 };
 
+type Observer = Pick<Ledger, "stored" | "deleted">;
+
 export class Storage {
+  readonly #uri: string;
+  readonly #observer: Observer;
   readonly faults: StorageFaults = { ...calmStorage };
   readonly #scene: Scene;
   readonly #random: SimRandom;
   readonly #server: Actor;
   readonly #objects = new Map<string, { bytes: Uint8Array; readonly modifiedMs: number }>();
 
-  constructor(scene: Scene) {
+  constructor(scene: Scene, uri = "s3://bucket", observer: Observer = scene.ledger) {
+    this.#uri = uri;
+    this.#observer = observer;
     this.#scene = scene;
     this.#random = scene.world.random.fork("storage");
     this.#server = new Actor(scene.world, "storage", scene.clocks.of("storage"));
@@ -77,6 +82,7 @@ export class Storage {
       ask("write", () => this.#put(key, Uint8Array.from(bytes), program));
     const page = (prefix: string, range: ListingRange) =>
       ask("read", () => this.#page(prefix, range));
+    const uri = this.#uri;
     const { pageKeys } = this.#scene.swarm;
     return {
       uri,
@@ -111,7 +117,7 @@ export class Storage {
       folders: (prefix) => ask("read", () => this.#folders(prefix)),
       delete: (key) =>
         ask("delete", () => {
-          if (this.#objects.delete(key)) this.#scene.ledger.deleted(key, program);
+          if (this.#objects.delete(key)) this.#observer.deleted(key, program);
         }),
       sweep: async () => 0,
       close() {},
@@ -123,6 +129,7 @@ export class Storage {
     const { world } = this.#scene;
     const random = this.#random;
     const { faults } = this;
+    const uri = this.#uri;
     const fault = (error: BackupError): BackupError => {
       program.storageFaultMs = world.nowMs;
       return error;
@@ -150,7 +157,7 @@ export class Storage {
     if (there !== undefined && Buffer.compare(there.bytes, bytes) !== 0) throw alreadyExists(key);
     if (there !== undefined) return;
     this.#objects.set(key, { bytes, modifiedMs: this.#server.wallMs() });
-    this.#scene.ledger.stored(key, bytes, by);
+    this.#observer.stored(key, bytes, by);
   }
 
   #folders(prefix: string): string[] {

@@ -38,28 +38,27 @@ export function setTimeout(
 const noSuchFile = Object.assign(new Error("ENOENT: no such file"), { code: "ENOENT" });
 
 export function readFileSync(path: string, encoding?: "utf8"): string | Buffer {
-  const text = running().scene.files.read(path);
+  const text = running().files.read(path);
   if (text === undefined) throw noSuchFile;
   return encoding === undefined ? Buffer.from(text) : text;
 }
 
 export function statSync(path: string): { size: number; mtimeMs: number } {
   const size = readFileSync(path).length;
-  return { size, mtimeMs: running().scene.files.modifiedMs(path) ?? 0 };
+  return { size, mtimeMs: running().files.modifiedMs(path) ?? 0 };
 }
 
-export const existsSync = (path: string): boolean => running().scene.files.exists(path);
+export const existsSync = (path: string): boolean => running().files.exists(path);
 export const constants = { W_OK: 2 };
 export const accessSync = (): void => {};
-export const rmSync = (path: string): void => running().scene.files.remove(path);
+export const rmSync = (path: string): void => running().files.remove(path);
 export const unlinkSync = rmSync;
 
 export const readFile = async (path: string, encoding?: "utf8") => readFileSync(path, encoding);
-export const writeFile = async (path: string, text: string) =>
-  running().scene.files.write(path, text);
+export const writeFile = async (path: string, text: string) => running().files.write(path, text);
 export const rm = async (path: string) => rmSync(path);
 export const stat = async (path: string) => statSync(path);
-export const readdir = async (dir: string) => running().scene.files.list(dir);
+export const readdir = async (dir: string) => running().files.list(dir);
 export const statfs = async () => ({ bavail: 2 ** 30, frsize: 4096 });
 
 /** The only child is the archiver's `quoin backup save`. */

@@ -38,7 +38,7 @@ interface NewMember {
 function publish({ hash, revision, life, identity }: Image, how: NewMember): { revision: number } {
   const { dataDir, revisionBump: bump = 0, past = [] } = how;
   const restored: Restored = { hash, revision, life, bump, past, identity };
-  running().scene.files.write(`${dataDir}/member/data`, JSON.stringify(restored));
+  running().files.write(`${dataDir}/member/data`, JSON.stringify(restored));
   return { revision: revision + bump };
 }
 
@@ -62,8 +62,8 @@ export async function trialRestore(manifest: Manifest, job: Job): Promise<void> 
 }
 
 export function inScratch<T>(dir: string, _: unknown, work: (dir: string) => Promise<T>) {
-  const { scene, name } = running();
-  return work(`${dir}/${name}`).finally(() => scene.files.remove(`${dir}/${name}`));
+  const { files, name } = running();
+  return work(`${dir}/${name}`).finally(() => files.remove(`${dir}/${name}`));
 }
 
 /** Refuses what the real one refuses: a hole, another term, and another revision at a mark. */
@@ -80,8 +80,8 @@ export class Replay {
   }
 
   static async load(o: { dir: string; stream: AsyncIterable<Uint8Array> }): Promise<Replay> {
-    const { scene, command } = running();
-    scene.files.remove(o.dir);
+    const { files, command } = running();
+    files.remove(o.dir);
     const image = await load(o.stream);
     const replay = new Replay(o.dir, image, "");
     await replay.checkpoint();
@@ -90,7 +90,7 @@ export class Replay {
   }
 
   static async open({ dir }: { dir: string }): Promise<Replay | undefined> {
-    const text = running().scene.files.read(`${dir}/record`);
+    const text = running().files.read(`${dir}/record`);
     if (text === undefined) return undefined;
     const { image, note } = JSON.parse(text);
     return new Replay(dir, image, note);
@@ -101,7 +101,7 @@ export class Replay {
   }
 
   static async remove(_disk: unknown, dir: string): Promise<void> {
-    running().scene.files.remove(dir);
+    running().files.remove(dir);
   }
 
   get state(): object {
@@ -157,13 +157,13 @@ export class Replay {
     this.throwIfEnded();
     this.note = note;
     const text = JSON.stringify({ image: this.#image, note });
-    running().scene.files.write(`${this.#dir}/record`, text);
+    running().files.write(`${this.#dir}/record`, text);
   }
 
   async finish(how: NewMember): Promise<{ revision: number }> {
     this.throwIfEnded();
     await how.beforePublishing?.(`${how.dataDir}/member`);
-    running().scene.files.remove(this.#dir);
+    running().files.remove(this.#dir);
     await this.close();
     return publish(this.#image, how);
   }
@@ -184,7 +184,7 @@ export class Replay {
 
   #diverge(what: string): never {
     this.#ended = new ReplayError("diverged", `the replay differs from the cluster in ${what}`);
-    running().scene.files.remove(`${this.#dir}/record`);
+    running().files.remove(`${this.#dir}/record`);
     throw this.#ended;
   }
 }

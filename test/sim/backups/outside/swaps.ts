@@ -16,7 +16,7 @@ const replaced = {
 };
 
 /** Call it before anything of src is imported. It affects only this thread. */
-export function swapModules(mutant: BackupMutant | undefined): void {
+export function swapModules(mutant: Omit<BackupMutant, "seed"> | undefined): void {
   registerHooks({
     resolve(specifier, context, next) {
       const { parentURL = "" } = context;

@@ -1,0 +1,17 @@
+// Plays fixed seeds. `npm run search -- manifests` plays fresh ones.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Model, report } from "./search.ts";
+
+/** Each has broken a rule before. */
+const regressions = [16, 25, 36];
+const seeds = [...Array.from({ length: 5 }, (_, at) => at + 1), ...regressions];
+
+test("the same files bring back the newest data or stop, as the status has said", async () => {
+  await using model = new Model();
+  for (const seed of seeds) {
+    const outcome = await model.run(`${seed}`);
+    assert.ok(outcome.failure === undefined, report(outcome));
+  }
+});
