@@ -109,9 +109,9 @@ async function assertPredicted(outcome: string, backupReady: "True" | "False"): 
 }
 
 /** The cluster must wait without a member, until its user pastes the command for the newest state. */
-async function assertWaitsAndTakeNewest(): Promise<void> {
-  await orders.statusReaches("EarlierDataFound", ({ problems = [] }) =>
-    problems.some(({ reason }) => reason === "EarlierDataFound"),
+async function assertWaitsAndTakeNewest(wanted = "EarlierDataFound"): Promise<void> {
+  await orders.statusReaches(wanted, ({ problems = [] }) =>
+    problems.some(({ reason }) => reason === wanted),
   );
   assert.deepEqual(await orders.pods(), []);
   await paste(await advisedCommand(orders, / patch /));
@@ -150,7 +150,8 @@ test(
     const late = await recordWrites();
     await assertPredicted("Waits", "False");
     await applyToNewNamespace(moved);
-    await assertWaitsAndTakeNewest();
+    // The old folder is encrypted, and no schedule lends it a key any more.
+    await assertWaitsAndTakeNewest("RestoreSourceMissing");
     await assertHas(early, late);
   }),
 );

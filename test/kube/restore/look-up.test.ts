@@ -112,7 +112,8 @@ test("a cluster without bootstrap waits beside its backups, and its patch restor
   });
   const reports = (pod: Pod): Ending => says({ ...done, manifest: stored(pod) });
   answer(reports);
-  endings.set("seed-job", reports);
+  const restores = (pod: Pod) => pod.spec?.containers[0]?.args?.includes("restore");
+  endings.set("seed-job", (pod) => (restores(pod) ? reports(pod) : { exitCode: 0, message: "" }));
   endings.set("survey-job", (pod) => says({ ...done, heads: [markOf(stored(pod))] }));
   t.after(() => endings.set("survey-job", surveyFindsNothing).delete("seed-job"));
   await api.create(resources.etcdBackupSchedules, makeSchedule("guarded", { clusterRef }));

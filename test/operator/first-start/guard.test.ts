@@ -416,3 +416,11 @@ test("adopted volumes are not guarded", async () => {
   assert.equal(conditionOf(world.cluster, "Ready")?.status, "True");
   assert.deepEqual([world.surveys.created, world.cluster.status?.firstStart], [[], undefined]);
 });
+
+test("a source that lacks its key offers the newest state, which a schedule can open", async () => {
+  const restore = { source: { location: at("old") } };
+  const world = new Site(restore, { old: [old], new: [newest] }).scheduled("new", { encryption });
+  world.lookUpReports.set("old", failure("KeyMissing"));
+  assert.equal(await world.outcome(), "RestoreSourceMissing");
+  assert.equal(await world.paste(/ patch /), "x 9");
+});

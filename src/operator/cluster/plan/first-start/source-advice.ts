@@ -18,7 +18,7 @@ import { skipsGuard, usesSchedules } from "../../objects/index.ts";
 import type { Facts } from "../facts/facts.ts";
 import type { NoBackup } from "../seed/look-up.ts";
 import { headsOf } from "./objections.ts";
-import { isBeforeStart, schedulesOf } from "./record.ts";
+import { isBeforeStart, schedulesOf, sourceFolder } from "./record.ts";
 import { type FoundHead, findingsOf } from "./surveys.ts";
 
 export function asksForNewest(restore: BootstrapRestore | undefined): restore is BootstrapRestore {
@@ -42,6 +42,9 @@ const withoutStartEmpty = ({ intent }: Facts): object =>
 const readsAllSchedules = ({ intent: { restore } }: Facts): boolean =>
   asksForNewest(restore) && usesSchedules(restore);
 
+const hasPrivateKey = ({ folder }: FoundHead): boolean =>
+  folder.schedule?.spec.encryption?.identitySecretRef !== undefined;
+
 /** Without a source, the restore takes the newest state of all schedules. */
 export function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | undefined {
   const { restore } = facts.intent;
@@ -52,7 +55,7 @@ export function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | 
     return command && advise`To try the backup that is not verified, ${command}`;
   }
   // These were meant for the old source's files.
-  const hasOwnKey = heads.every((it) => it.folder.schedule?.spec.encryption?.identitySecretRef);
+  const hasOwnKey = heads.every(hasPrivateKey);
   const command = patchCommand(facts, {
     source: Object.fromEntries(Object.keys(restore?.source ?? {}).map((it) => [it, null])),
     ...(hasOwnKey && restore?.encryption && { encryption: null }),
@@ -66,10 +69,12 @@ export function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | 
  * the backup whose key stayed in Git.
  */
 export function insteadOfSource(facts: Facts, failure?: JobFailure): Advice | undefined {
-  // The newest state would need that key too.
-  if (hasReason(failure, "KeyMissing")) return undefined;
   if (!isBeforeStart(facts) || readsAllSchedules(facts)) return undefined;
   const heads = headsOf(findingsOf(facts)).filter((it) => it.folder.schedule !== undefined);
+  // A missing key is no obstacle only for another folder whose schedule has a private key.
+  const hasOtherKey = (head: FoundHead): boolean =>
+    hasPrivateKey(head) && head.folder.uri !== sourceFolder(facts)?.uri;
+  if (hasReason(failure, "KeyMissing") && !heads.every(hasOtherKey)) return undefined;
   return heads.length > 0 ? takeNewest(facts, heads) : undefined;
 }
 
