@@ -111,7 +111,7 @@ export const alreadyExists = (key: string): BackupError =>
 export const artifactMissing = (key: string, uri: string): BackupError =>
   new BackupError(
     "ArtifactMissing",
-    say`There is no ${key} in ${uri}. Nothing was changed; check that the destination and the key are right. ${listCommand} shows the keys.`,
+    say`There is no ${key} in ${uri}. Nothing was changed; check the destination, and that the key leaves out its prefix. ${listCommand} shows the keys.`,
   );
 
 /** An object that is larger than anything a backup writes under such a key. */

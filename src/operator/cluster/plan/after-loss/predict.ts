@@ -32,7 +32,10 @@ function predictData(facts: LossFacts): Prediction {
   const ambiguous = secondCluster(facts, readable);
   if (restore === undefined) {
     if (readable.length === 0) return withoutState(facts, true);
-    const prediction = waits("NoBootstrap", "its manifest has no bootstrap.restore");
+    const prediction = waits(
+      "NoBootstrap",
+      "its manifest has no bootstrap.restore, and would start empty if its schedule came later",
+    );
     return { ...prediction, problem: ambiguous?.problem };
   }
   const prediction = ambiguous ?? ofRestore(facts, restore, readable);
