@@ -213,7 +213,7 @@ test(
     assert.match(await orders.etcdctl("get", "order"), /right/);
     await orders.etcdctl("put", "order", "later");
     await restores.begin("undo", orders.name, request);
-    await restores.reaches("undo", "Rejected");
+    await restores.reaches("undo", "Completed");
     assert.match(await orders.etcdctl("get", "order"), /later/);
   }),
 );
