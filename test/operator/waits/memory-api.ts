@@ -137,6 +137,7 @@ export class MemoryApi {
     ]);
     return {
       ...Object.fromEntries(counted),
+      server: () => ({ server: "https://kubernetes.test" }),
       watch: this.#watch.bind(this),
       async *logs() {},
       close() {},
