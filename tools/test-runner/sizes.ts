@@ -12,7 +12,7 @@ export type Size = (typeof sizes)[number];
  * .out/durations.tsv shows what each file costs.
  */
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
-  ["test/{sim,storage}/**/mutants.test.ts", "all"],
+  ["test/{operator,sim,storage}/**/mutants.test.ts", "all"],
   ["test/sim/{all-families,cli,contenders,families,handover,memory-alarm}.test.ts", "ci"],
   ["test/sim/{recent-log,shares,sick,v2}.test.ts", "ci"],
   ["test/**/*.sweep.test.ts", "ci"],

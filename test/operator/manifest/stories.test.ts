@@ -13,6 +13,10 @@ const stories = {
   "leftover-key": "a key that stayed in Git does not bring back the data of 90 days ago",
   "no-bootstrap": "a cluster without bootstrap does not start empty beside its backups",
   staging: "a copy in another Kubernetes needs a consent, deletes nothing, and replaces nothing",
+  "silent-original": "a copy deletes no backup of an original that has paused for days",
+  "old-consent": "a consent that stayed in Git does not act next year",
+  "no-site": "data without a site is restored with a warning",
+  "second-loss": "a second loss repeats neither revisions nor an EtcdRestore",
 };
 
 for (const [story, title] of Object.entries(stories)) {

@@ -3,16 +3,18 @@
 import assert from "node:assert/strict";
 import {
   bucket,
+  clusterName,
   continuous,
   editSchedule,
   type Files,
   firstFiles,
   fromLocation,
+  fromSchedules,
   keysUpTo,
   scheduleTo,
   setRestore,
 } from "./files.ts";
-import type { Owner } from "./owner.ts";
+import { atOnce, type Owner } from "./owner.ts";
 import type { Stage } from "./stage.ts";
 
 const production = bucket("production");
@@ -42,6 +44,7 @@ export const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> 
     const owner = await established(stage, files);
     await owner.edit("adds encryption", () => {
       files.secrets["key-1"] = keysUpTo(1);
+      owner.safe["key-1"] = keysUpTo(1);
       editSchedule(files, "nightly", { encryption: { identitySecretRef: { name: "key-1" } } });
     });
     await stage.pass(1);
@@ -86,5 +89,46 @@ export const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> 
     await stage.pass(1);
     await stage.pass(1);
     assert.equal(await owner.loseAndOpen(namespace, undefined, "nothing"), false);
+  },
+
+  async "silent-original"(stage) {
+    const schedule = scheduleTo(production, { retention: { keepLast: 30 } });
+    const owner = await established(stage, firstFiles(fromSchedules, schedule));
+    const staging = stage.newOwner("staging", structuredClone(owner.files));
+    editSchedule(staging.files, "nightly", { retention: { keepLast: 1 } });
+    await owner.edit("suspends", (files) => editSchedule(files, "nightly", { suspend: true }));
+    await staging.open(undefined, "copy");
+    await stage.pass(1);
+    await stage.pass(1);
+  },
+
+  async "old-consent"(stage) {
+    const owner = await established(stage, firstFiles(fromSchedules, scheduleTo(production)));
+    for (let year = 0; year < 2; year++) {
+      await owner.loseAndOpen({ of: "Kubernetes" });
+      assert.deepEqual(owner.start.waits, ["DataOfOtherSite"]);
+      Object.assign(owner.files.annotations, owner.namespace.cluster?.metadata.annotations);
+      await stage.pass(365);
+    }
+  },
+
+  async "no-site"(stage) {
+    const owner = stage.newOwner("production", firstFiles(fromSchedules, scheduleTo(production)));
+    owner.isImageOld = true;
+    await owner.open();
+    await stage.pass(1);
+    await recovers(stage, owner, []);
+  },
+
+  async "second-loss"(stage) {
+    const owner = await established(stage, firstFiles(fromSchedules, scheduleTo(production)));
+    await owner.edit("restores in place", ({ restores }) => {
+      const source = { scheduleRef: { name: "nightly" } };
+      restores["undo"] = { mode: "InPlace", clusterRef: { name: clusterName }, source };
+    });
+    await stage.pass(1);
+    for (let loss = 0; loss < 2; loss++)
+      await owner.loseAndOpen(namespace, { ...atOnce, laterWave: "restores" });
+    assert.equal(stage.scene.lives.length, 4);
   },
 };

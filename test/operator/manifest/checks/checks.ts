@@ -189,7 +189,7 @@ export class Checks {
     const source = this.storages.present.findLast((it) => it.state.life === from?.life);
     const isElsewhere = source !== undefined && source.site !== owner.site;
     if (isElsewhere && source.site === undefined && outcome !== "Older") {
-      served.mustShow = /Kubernetes|site/;
+      served.mustShow = /"site":"Unknown"/;
       return "data without a site";
     }
     if (!owner.start.hasSchedules && outcome !== "Newest" && newest !== undefined) {
@@ -205,6 +205,7 @@ export class Checks {
       );
       const isSilent =
         life.endMs <= this.scene.world.nowMs && hasLog && !this.ownerOf(life)?.isHibernated;
+      served.mustShow = /"site":"Silent"/;
       return isSilent ? "another site's silent log" : undefined;
     }
     if (outcome !== "Newest" && newest !== undefined) return undefined;
