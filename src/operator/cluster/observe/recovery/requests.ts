@@ -97,10 +97,13 @@ async function resolveBootstrap(
   const restore = spec.bootstrap?.restore;
   if (restore === undefined) return undefined;
   const life = lifeOf(cluster);
+  // A location is resolved without a read. It may be needed again, because a schedule that comes
+  // later can lend it a key.
   const isUnresolved =
     life.kind === "Formed"
       ? restore.standby?.replaces === life.clusterId
-      : status.transition?.request !== bootstrapRequest(restore);
+      : restore.source.location !== undefined ||
+        status.transition?.request !== bootstrapRequest(restore);
   return isUnresolved ? resolveSource(context.api, metadata, restore, context.signal) : undefined;
 }
 
