@@ -105,7 +105,7 @@ const preferred: Readonly<Record<Intent, readonly Choice["kind"][][]>> = {
   nothing: [],
 };
 
-/** The choices in `message` that suit the intent best. */
+/** The choices in `message` that suit the intent best. What the user has tried comes last. */
 export function choicesIn(message: string, owner: Owner, intent: Intent): Choice[] {
   const all = readings.flatMap(([pattern, read]) =>
     [...message.matchAll(pattern)].flatMap(([text, ...groups]) => {
@@ -113,6 +113,8 @@ export function choicesIn(message: string, owner: Owner, intent: Intent): Choice
       return choice ? [{ ...choice, text }] : [];
     }),
   );
-  const groups = preferred[intent].map((kinds) => all.filter((it) => kinds.includes(it.kind)));
+  const suitable = preferred[intent].map((kinds) => all.filter((it) => kinds.includes(it.kind)));
+  const isNew = ({ text }: Choice): boolean => !owner.start.taken.some((it) => it.text === text);
+  const groups = [...suitable.map((it) => it.filter(isNew)), ...suitable];
   return groups.find((it) => it.length > 0) ?? [];
 }

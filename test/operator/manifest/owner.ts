@@ -47,7 +47,7 @@ const quietMs = 16_000;
 /** Longer than any timer after which the operator names a problem. */
 const stallMs = 70_000;
 const waitMsMax = 1_200_000;
-const stepsMax = 8;
+const stepsMax = 10;
 
 export class Owner implements Place {
   readonly scene: Scene;

@@ -15,6 +15,7 @@ const stories = {
   staging: "a copy in another Kubernetes needs a consent, deletes nothing, and replaces nothing",
   "silent-original": "a copy deletes no backup of an original that has paused for days",
   "old-consent": "a consent that stayed in Git does not act next year",
+  "late-lender": "a restore that has begun gets the key of a schedule that comes later",
   "no-site": "data without a site is restored with a warning",
   "second-loss": "a second loss repeats neither revisions nor an EtcdRestore",
 };

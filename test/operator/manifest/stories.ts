@@ -131,4 +131,18 @@ export const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> 
       await owner.loseAndOpen(namespace, { ...atOnce, laterWave: "restores" });
     assert.equal(stage.scene.lives.length, 4);
   },
+
+  async "late-lender"(stage) {
+    const schedule = scheduleTo(production, {
+      encryption: { identitySecretRef: { name: "key-1" } },
+    });
+    const files = firstFiles(undefined, schedule);
+    files.secrets["key-1"] = keysUpTo(1);
+    const owner = await established(stage, files);
+    const { key = "" } = stage.checks.storages.present.at(-1) ?? {};
+    setRestore(files, { source: { location: { ...production, key } } });
+    await owner.lose(namespace);
+    await owner.open({ ...atOnce, laterWave: "schedules" });
+    assert.deepEqual(owner.start.waits, []);
+  },
 };

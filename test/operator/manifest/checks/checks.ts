@@ -136,7 +136,7 @@ export class Checks {
     const { cluster, schedules } = owner.namespace;
     const { afterLoss } = cluster?.status ?? {};
     const conditions = schedules.map((it) => conditionOf(it, "BackupReady"));
-    const hasTarget = cluster?.spec.bootstrap?.restore?.source.targetRevision !== undefined;
+    const hasChoice = isPinned(cluster?.spec.bootstrap?.restore?.source ?? {});
     const obstacles = obstaclesOf(this, owner, loss);
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
@@ -151,8 +151,8 @@ export class Checks {
         world.fail("sound files need no person", `the cluster waits with ${waits}`);
       // No status knows how the files will arrive, or whether its Kubernetes will still be there.
       if (laterWave === "schedules" || obstacles.some((it) => it.kind === "unforeseen")) return;
-      // A target misses the newest state from the next write on, which the status does not wait for.
-      const isLucky = hasTarget && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
+      // The status cannot always tell that a key or a target happens to name the newest state.
+      const isLucky = hasChoice && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
       const isTrue = outcome === afterLoss?.outcome || isLucky;
       if (!isTrue)
         world.fail(
@@ -197,12 +197,13 @@ export class Checks {
       return "a schedule after the start";
     }
     if (isElsewhere && (outcome === "Newest" || outcome === "Foreign")) {
-      if (given.length > 0 || owner.start.taken.some((it) => it.kind === "site"))
+      const isNamed = this.#consents.some(
+        (it) => it.owner === owner && it.state?.hash === from?.hash,
+      );
+      if (isNamed || given.length > 0 || owner.start.taken.some((it) => it.kind === "site"))
         return "another site's, by consent";
       const { life } = source.state;
-      const hasLog = this.storages.present.some(
-        (it) => it.kind === "segment" && it.state.life === life,
-      );
+      const hasLog = this.storages.present.some((it) => !it.isReported && it.state.life === life);
       const isSilent =
         life.endMs <= this.scene.world.nowMs && hasLog && !this.ownerOf(life)?.isHibernated;
       served.mustShow = /"site":"Silent"/;
