@@ -67,6 +67,10 @@ const readings: readonly (readonly [RegExp, Reading])[] = [
     ({ files }) => ({ kind: "new", take: () => setRestore(files, undefined) }),
   ],
   [
+    /^- .*give a location without a key/gm,
+    (owner) => mend(() => patchRestore(owner, { source: { location: { key: null } } })),
+  ],
+  [
     /secret "(.*?)" not found/g,
     ({ files, safe }, name = "") =>
       mend(() => Object.assign(files.secrets, { [name]: safe[name] })),

@@ -171,7 +171,10 @@ export class Owner implements Place {
     this.note(`loses the ${of}`);
     await this.namespace.lose(of === "namespace");
     if (of === "Kubernetes") this.site = this.newName("site");
-    if (!keepsDisk) this.disk = this.newName("disk");
+    if (!keepsDisk) {
+      this.storages.loseDisk(this.disk);
+      this.disk = this.newName("disk");
+    }
     this.namespace = new Namespace(this);
   }
 

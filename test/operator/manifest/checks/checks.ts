@@ -22,6 +22,8 @@ interface Served {
   readonly restore: string | undefined;
   /** The storages that had the time and the means to take a backup of it. */
   readonly owed: Set<string>;
+  /** Whether an archiver ran for it when the operator was last at rest. */
+  isArchived?: boolean;
   /** The status must show this once the operator is at rest. */
   mustShow?: RegExp;
 }
@@ -70,10 +72,15 @@ export class Checks {
 
   settled(owner: Owner): void {
     const life = owner.namespace.serving?.cluster.life;
-    if (life === undefined || owner.isHibernated) return;
+    const served = life && this.#served.get(life);
+    if (served === undefined) return;
+    served.isArchived = owner.namespace.workloads.programs.some(
+      (it) => it.command.args[0] === "archive",
+    );
+    if (owner.isHibernated) return;
     for (const spec of Object.values(owner.files.schedules)) {
       if (spec.suspend || secretsIn(spec).some((it) => !(it in owner.files.secrets))) continue;
-      this.#served.get(life)?.owed.add(owner.storageAt(spec.destination));
+      served.owed.add(owner.storageAt(spec.destination));
     }
   }
 
@@ -143,11 +150,12 @@ export class Checks {
     );
     return ({ laterWave }) => {
       const { waits } = owner.start;
-      const life = owner.namespace.serving?.cluster.life;
+      // An EtcdRestore that the data has not used may have replaced it since.
+      const life = owner.namespace.members.started.values().next().value?.cluster.life;
       const outcome = waits.length > 0 ? "Waits" : life && this.#served.get(life)?.outcome;
       world.count(`loss of the ${loss.of}: told ${afterLoss?.outcome}, ${outcome}`);
       for (const { name } of obstacles) world.count(`obstacle: ${name}`);
-      if (obstacles.length === 0 && waits.length > 0)
+      if (obstacles.every((it) => it.name === "kept disk") && waits.length > 0)
         world.fail("sound files need no person", `the cluster waits with ${waits}`);
       // No status knows how the files will arrive, or whether its Kubernetes will still be there.
       if (laterWave === "schedules" || obstacles.some((it) => it.kind === "unforeseen")) return;
@@ -203,9 +211,7 @@ export class Checks {
       if (isNamed || given.length > 0 || owner.start.taken.some((it) => it.kind === "site"))
         return "another site's, by consent";
       const { life } = source.state;
-      const hasLog = this.storages.present.some((it) => !it.isReported && it.state.life === life);
-      const isSilent =
-        life.endMs <= this.scene.world.nowMs && hasLog && !this.ownerOf(life)?.isHibernated;
+      const isSilent = life.endMs <= this.scene.world.nowMs && this.#served.get(life)?.isArchived;
       served.mustShow = /"site":"Silent"/;
       return isSilent ? "another site's silent log" : undefined;
     }

@@ -45,6 +45,7 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
       "public keys": schedules.some((it) => it.encryption && !it.encryption.identitySecretRef),
     },
     passing: {
+      "lost disk": hasVolume && !loss.keepsDisk,
       "nothing stored of this life": newest?.state.life !== life,
       "unrelated data": named.some((it) => life && !it.state.life.isRelatedTo(life)),
       "data of an earlier site": newest?.site !== undefined && newest.site !== site,
@@ -61,7 +62,8 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
       }),
       // Nothing shows whether the annotation is in Git.
       "a consent that still fits": checks.consentsFor(owner).length > 0,
-      "lost disk": hasVolume && !loss.keepsDisk,
+      // The status counts a volume as lost with its namespace.
+      "kept disk": hasVolume && loss.keepsDisk,
     },
   };
   return Object.entries(found).flatMap(([kind, all]) =>

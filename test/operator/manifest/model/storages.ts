@@ -57,6 +57,10 @@ export class Storages {
     });
   }
 
+  loseDisk(disk: string): void {
+    this.present = this.present.filter((it) => !it.storage.endsWith(` on ${disk}`));
+  }
+
   /** What a restore can use in these storages. A log needs a backup of its life beside it. */
   restorable(storages: readonly string[]): Stored[] {
     const all = this.present.filter((it) => storages.includes(it.storage));
