@@ -125,8 +125,7 @@ export function parseSealedName(key: string): { whose: string; index: number } |
   return whose === undefined ? undefined : { whose, index: Number(index) };
 }
 
-const stopsPrefix = (prefix: string, id: string): string =>
-  `${historyFolder(prefix, id)}stopped/`;
+const stopsPrefix = (prefix: string, id: string): string => `${historyFolder(prefix, id)}stopped/`;
 
 /** These keys sort like the ends of the log that they name. */
 export const stopKey = (prefix: string, id: string, last: number, endMs: number): string =>
