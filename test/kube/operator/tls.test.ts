@@ -70,7 +70,7 @@ async function saveAsManualSays(): Promise<string> {
   const [, script = ""] = /### Keep the CA\n.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const env = { PATH: pathWithKubectl, HOME: server.folder, KUBECONFIG: server.kubeconfig(admin) };
   await promisify(execFile)("bash", ["-eo", "pipefail", "-c", script], { cwd: server.folder, env });
-  return join(server.folder, "heir-ca.yaml");
+  return join(server.folder, "vault-ca.yaml");
 }
 
 test("a CA that is kept as the manual says is used before or after the cluster, and outlives it", {
@@ -80,32 +80,32 @@ test("a CA that is kept as the manual says is used before or after the cluster, 
   const secret = (name: string) => api.get<Secret>(resources.secrets, "default", name);
   const create = async (): Promise<void> => {
     const tls = { client: { mode: "Operator" } };
-    await api.create(resources.etcdClusters, make("heir", { tls }));
-    await settled("heir", 1);
+    await api.create(resources.etcdClusters, make("vault", { tls }));
+    await settled("vault", 1);
   };
   const lose = async (): Promise<void> => {
-    await kubectl("delete", "etcdcluster", "heir", "--cascade=foreground");
-    await kubectl("delete", "pvc", "-l", `${labelCluster}=heir`);
+    await kubectl("delete", "etcdcluster", "vault", "--cascade=foreground");
+    await kubectl("delete", "pvc", "-l", `${labelCluster}=vault`);
   };
   await create();
   const file = await saveAsManualSays();
-  const kept = await field("heir-ca", "tls.crt");
+  const kept = await field("vault-ca", "tls.crt");
   await lose();
 
   await create();
   assert.match(await kubectl("replace", "--force", "-f", file), /replaced/);
-  await wake("heir");
+  await wake("vault");
   await until("the kept CA to be trusted", async () =>
-    (await field("heir-server", "ca.crt")).startsWith(kept),
+    (await field("vault-server", "ca.crt")).startsWith(kept),
   );
-  const before = await secret("heir-ca");
+  const before = await secret("vault-ca");
   await lose();
 
   await create();
-  assert.ok(isIssuedBy(await field("heir-server", "tls.crt"), kept));
-  assert.deepEqual(await secret("heir-ca"), before);
+  assert.ok(isIssuedBy(await field("vault-server", "tls.crt"), kept));
+  assert.deepEqual(await secret("vault-ca"), before);
   await lose();
-  await api.delete(resources.secrets, "default", "heir-ca");
+  await api.delete(resources.secrets, "default", "vault-ca");
 });
 
 test("a Secret of the same name that is not ours stops the cluster", { skip }, async () => {
