@@ -68,3 +68,7 @@ export function firstPorts(facts: Facts, tls: LatchedTls, wasSwitchingPeerTls = 
   };
   return acceptsPlaintext || wasSwitchingPeerTls ? { tlsPorts } : {};
 }
+
+/** A cluster without TLS gets no status.tls. */
+export const latchTls = (tls: LatchedTls): Pick<LatchSet, "tls"> =>
+  tls.client === "Disabled" && tls.peer === "Disabled" ? {} : { tls };
