@@ -93,7 +93,7 @@ spec:
                       minLength: 1
                       maxLength: 255
                     tag:
-                      description: "Takes precedence over spec.version."
+                      description: "Takes precedence over spec.version. If they name different versions, the cluster warns with VersionConflict."
                       type: string
                       maxLength: 128
                       pattern: '^[A-Za-z0-9_][A-Za-z0-9_.-]*$'

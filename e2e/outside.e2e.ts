@@ -142,7 +142,7 @@ test(
   on(cluster, async (t) => {
     const { services = [], leader } = (await cluster.get()).status ?? {};
     const lost = services.find(({ member }) => member !== undefined && member !== leader);
-    await using status = keepRunning("status open --watch");
+    await using status = keepRunning("status open -o wide --watch");
     await using logs = keepRunning("logs open --follow --tail=1");
     await status.shows(new RegExp(`${lost?.name} +${lost?.member} +https://`));
     await logs.shows(new RegExp(`^\\[${lost?.member}-0\\] \\{`, "m"));

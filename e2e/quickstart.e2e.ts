@@ -65,7 +65,10 @@ test(
     await shell.run(
       "alias etcdctl='kubectl exec quickstart-etcdctl -- etcdctl --command-timeout=60s --dial-timeout=60s'",
     );
-    assert.match(await shell.run(quickstart.commands("5. Check the status")), /Available +True/);
+    assert.match(
+      await shell.run(quickstart.commands("5. Check the status")),
+      /3 of 3 members ready/,
+    );
   }),
 );
 

@@ -41,10 +41,28 @@ export interface TimeRange {
 export interface Gap extends TimeRange {
   /**
    * FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
-   * cluster's data. Missing: a segment or a base is not in the storage.
+   * cluster's data. EncryptionChanged: encryption was switched on or off, which begins a new
+   * history. Missing: a segment or a base is not in the storage.
    */
-  readonly cause: "FellBehind" | "Replaced" | "Missing";
+  readonly cause: "FellBehind" | "Replaced" | "EncryptionChanged" | "Missing";
 }
+
+/** Whether the gap follows from what the user has asked for. It then raises no alert. */
+export const isExpectedGap = ({ cause }: Pick<Gap, "cause">): boolean =>
+  cause === "Replaced" || cause === "EncryptionChanged";
+
+/** A status has only the newest gaps. */
+export const reportedGapsMax = 5;
+
+/** A standby's problem that is no failure with a code. Its status line has either as `problem-reason`. */
+export type StandbyReason =
+  | "InvalidRequest"
+  | "DataDiffers"
+  | "OtherHistory"
+  | "SourceReplaced"
+  | "CannotTakeOver"
+  | "TooSlow"
+  | "NoArchive";
 
 /** Replays from one base to the next have given that base's revision and HashKV. */
 export interface ProvenRange extends TimeRange {

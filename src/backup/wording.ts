@@ -69,6 +69,10 @@ export const variant = (cli: string, resource = ""): Wording => new Wording([{ c
 
 export const listCommand = variant("`quoin backup list`", "kubectl quoin backup list");
 
+/** Where the user of a resource names the Secret with the private keys. */
+export const identityFields =
+  "spec.encryption.identitySecretRef of the schedule or the EtcdRestore, or spec.bootstrap.restore.encryption.identitySecretRef of the EtcdCluster";
+
 /** Leaves out the empty parts. The choices of all parts follow the last fact. */
 export function joined(parts: readonly (JobText | undefined | false)[], separator = " "): JobText {
   const all = parts.flatMap((it) => (it ? wordingOf(it) : []));

@@ -21,7 +21,7 @@ import { type CommandContext, Refusal } from "./context.ts";
 import { follow, type ProgressReporter } from "./follow.ts";
 import { refuseDuringImport } from "./import/advice.ts";
 import { activityOf, problemLinesOf } from "./spec-changes.ts";
-import { describeIncident, recoveryPreface } from "./status/describe.ts";
+import { describeIncident, recoveryPreface } from "./status/incident.ts";
 
 /** Changes nothing unless --incident has the ID of the open incident. */
 export async function recover(line: CommandLine, context: CommandContext): Promise<number> {

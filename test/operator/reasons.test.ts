@@ -112,8 +112,8 @@ test("a stored reason of another release is shown, and then replaced", () => {
     const stored = { ...status, conditions, problems };
     world.cluster = { ...world.cluster, status: stored } as EtcdCluster;
     const view = { cluster: world.cluster, schedules: [], backups: [], restores: [] };
-    const shown = describeCluster(view, Date.parse(now));
-    assert.match(shown, new RegExp(`Degraded +True ${reason},[^]*docs/runbooks/${page}.md`));
+    const shown = describeCluster(view, Date.parse(now), { output: "wide" });
+    assert.match(shown, new RegExp(`docs/runbooks/${page}.md[^]*Degraded +True ${reason},`));
     reconcile(world);
     assert.equal(conditionOf(world.cluster, "Degraded")?.reason, "AsExpected");
   }

@@ -164,6 +164,7 @@ test("a mistake has exit code 2 and changes nothing, and a bug is no mistake", a
     ["restart orders --timeout=soon", /set --timeout/],
     ["hibernate orders", /on\|off CLUSTER; got orders/],
     ["status -o yaml", /table or json/],
+    ["plan orders -o wide", /to table or json/],
     ["move-leader spare --force", /unknown flag: --force/],
     ["undo orders --to=5 --prefix --apply", /needs an argument: --prefix/],
     ["du orders --top=many", /--top/],
@@ -301,7 +302,7 @@ test("completion offers clusters and members, and gives up on a silent server", 
     ["promote orders ", ""],
     ["exec orders -- ", ""],
     ["restore orders --to", "--to"],
-    ["status -o ", "table json"],
+    ["status -o ", "table wide json"],
   ]) {
     const { text } = await quoin(`__completeNoDesc ${typed}`);
     assert.equal(text.replaceAll("\n", " ").trim(), `${words} :4`.trim(), typed);

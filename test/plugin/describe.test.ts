@@ -11,6 +11,8 @@ import { describeCluster } from "../../src/plugin/status/describe.ts";
 import { after, formed } from "../operator/retire/rig.ts";
 import { World } from "../operator/world.ts";
 
+const wide = { output: "wide" };
+
 const verifiedAt = (name: string, completionTime: string) =>
   ({
     metadata: { name },
@@ -41,11 +43,12 @@ test("a damaged backup and a failed copy are shown, and the backup does not coun
   const text = describeCluster(view, Date.parse("2026-01-01T00:01:00Z"));
   assert.match(
     text,
-    /daily: BackupDamaged: one is damaged\n.*backup-damaged.*\n {2}daily: CopyFailed: no such bucket/,
+    /BackupDamaged in schedule daily: one is damaged\n.*backup-damaged.*\n.*CopyFailed in schedule daily: no such bucket/,
   );
   assert.doesNotMatch(text, /all is well/);
-  assert.match(text, /second .* SUSPECT/);
-  assert.match(text, /the newest verified is 40s old/);
+  assert.match(text, /second: Succeeded, SUSPECT\n.*first: Succeeded, verified/);
+  const all = describeCluster(view, Date.parse("2026-01-01T00:01:00Z"), wide);
+  assert.match(all, /second .* SUSPECT.*the newest verified is 40s old/s);
 });
 
 test("an archive shows its window, gaps and proof, and a standby its position", () => {
@@ -67,10 +70,14 @@ test("an archive shows its window, gaps and proof, and a standby its position", 
     backups: [],
     restores: [],
   };
-  const text = describeCluster(view, Date.parse(at(5)));
+  const text = describeCluster(view, Date.parse(at(5)), wide);
+  assert.match(
+    describeCluster(view, Date.parse(at(5))),
+    /Restorable +\S+00:02:00Z to \S+00:05:00Z, 3s behind; -o wide/,
+  );
   assert.match(
     text,
-    /Restorable +\S+00:00:00Z to \S+00:05:00Z\n +Gap .*FellBehind.*\n +Lag +3s\n +Proven +none/,
+    /Restorable +\S+00:00:00Z to \S+00:01:00Z\n +Gap .*FellBehind.*\n +Restorable +\S+00:02:00Z to \S+00:05:00Z, 3s behind\n +Proven +none/,
   );
   assert.match(text, /: Following\n +Replayed to +\S+00:04:00Z, 60s ago.*counts as alive until/s);
   // The operator reads the standby's log only now and then, so the time alone shows no silence.
@@ -93,7 +100,7 @@ test("an archive without a base of this cluster does not count as restorable", (
   const { cluster } = new World("a", { replicas: 1, storage: { size: "1Gi" } });
   const schedules = [schedule as unknown as EtcdBackupSchedule];
   assert.match(
-    describeCluster({ cluster, schedules, backups: [], restores: [] }, 0),
+    describeCluster({ cluster, schedules, backups: [], restores: [] }, 0, wide),
     /Restorable +nothing yet\n +Also stored +then to later.*another cluster\n +Proven +nothing yet/,
   );
 });
@@ -114,6 +121,10 @@ test("an incident's message is shown once, also beside a cause", (t) => {
     const indented = cluster.status!.incident!.message.replaceAll("\n", `\n${" ".repeat(15)}`);
     assert.equal(text.split(indented).length, 2, text);
     assert.equal(text.split("so writes fail").length, 2, text);
+    assert.equal(text.match(/^ *MEMBER /gm)?.length, 1, text);
+    assert.equal(text.match(/quorumRecovery/g)?.length, 1, text);
+    assert.match(text, /^.*\n {2}CRITICAL +QuorumLost: .*NO \(Answering\).*NO \(Destroyed\)/s);
+    assert.doesNotMatch(text, /Available|Progressing|Degraded|Ready|Doing/);
     assert.doesNotMatch(text, /bring back the Stopped/, "no such member is left");
   }
 });

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdBackupSchedule } from "../../src/operator/types/index.ts";
-import { describeCluster, lastVerified } from "../../src/plugin/status/describe.ts";
+import { lastVerified } from "../../src/plugin/status/backups.ts";
+import { describeCluster } from "../../src/plugin/status/describe.ts";
 import { problemReasons } from "../../src/plugin/status/problems.ts";
 import { ago, cluster, nowMs, schedule } from "../operator/backup/records.ts";
 

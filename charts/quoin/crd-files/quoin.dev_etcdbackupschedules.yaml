@@ -1125,7 +1125,8 @@ spec:
                           cause:
                             description: >-
                               FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
-                              cluster's data. Missing: a segment or a base is not in the storage.
+                              cluster's data. EncryptionChanged: encryption was switched on or off. Missing: a segment or a base
+                              is not in the storage.
                             type: string
                     proven:
                       description: In this time, replays from one backup to the next have given that backup's revision and HashKV.

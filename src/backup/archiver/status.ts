@@ -4,7 +4,7 @@
  */
 
 import type { Logger } from "../../ports/index.ts";
-import { type ArchiverStatus, archiverStatusMessage } from "../archive-types.ts";
+import { type ArchiverStatus, archiverStatusMessage, reportedGapsMax } from "../archive-types.ts";
 import { sleepUnlessAborted } from "../wake.ts";
 import { cutSpans, joined, spansOf, Wording } from "../wording.ts";
 import type { LogReader } from "./log-reader.ts";
@@ -12,7 +12,6 @@ import type { Clocks } from "./times.ts";
 import type { Upkeep } from "./upkeep.ts";
 import type { SegmentWriter } from "./writer.ts";
 
-const gapsMax = 5;
 const problemLengthMax = 1000;
 const pauseMs = { min: 2000, max: 10_000, atTerminal: 60_000 };
 
@@ -90,7 +89,7 @@ export function statusOf(
     ...(end.time && end.completeMs !== undefined && { completeTime: timeOf(end.completeMs) }),
     ...(end.revision && { lastRevision: end.revision }),
     ...(upkeep.verifiedBaseMs && { verifiedBaseTime: timeOf(upkeep.verifiedBaseMs) }),
-    ...(gaps.length > 0 && { gaps: gaps.slice(-gapsMax).reverse() }),
+    ...(gaps.length > 0 && { gaps: gaps.slice(-reportedGapsMax).reverse() }),
     ...(proven && { proven }),
     ...(proofProblem && { proofProblem }),
     ...(unproven && { unproven }),

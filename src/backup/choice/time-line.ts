@@ -117,7 +117,7 @@ function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly Archive
   let reached: ArchiveStretch | undefined;
   const add = (id: string, toMs: number): void => {
     if (reached === undefined || toMs <= reached.toMs) return;
-    gaps.push({ ...rangeOf(reached.toMs, toMs), cause: causeOf(histories, reached.history, id) });
+    gaps.push({ ...rangeOf(reached.toMs, toMs), cause: causeOf(histories, reached, id) });
   };
   for (const stretch of byStart) {
     add(stretch.history, stretch.fromMs);
@@ -135,15 +135,21 @@ function gapsOf(histories: readonly ArchivedHistory[], byStart: readonly Archive
 /** The cause is recorded by the histories that began after the gap's start. */
 function causeOf(
   histories: readonly ArchivedHistory[],
-  before: string,
+  before: ArchiveStretch,
   after: string,
 ): Gap["cause"] {
   const indexOf = (id: string): number => histories.findIndex((it) => it.id === id);
-  const between = histories.slice(indexOf(before) + 1, indexOf(after) + 1);
+  const ended = histories[indexOf(before.history)];
+  const between = histories.slice(indexOf(before.history) + 1, indexOf(after) + 1);
   const causes = between.map(({ record }) => record?.cause);
   // First means the first of its lineage. After another history, that too shows replaced data.
   if (causes.includes("Replaced") || causes.includes("First")) return "Replaced";
-  return causes[0] === "FellBehind" ? "FellBehind" : "Missing";
+  if (causes[0] === "FellBehind") return "FellBehind";
+  // A record has the cause Missing for a switch of encryption too, because 0.16 reads no other.
+  const [next] = between;
+  const isWhole = ended !== undefined && endOf(ended).last <= before.run.last;
+  const hasSwitched = next && (next.encryption === undefined) !== (ended?.encryption === undefined);
+  return isWhole && hasSwitched ? "EncryptionChanged" : "Missing";
 }
 
 /** Only what can still be restored counts as proven. */

@@ -10,7 +10,7 @@ import type { Logger } from "../../ports/index.ts";
 import { BackupError, summaryOf } from "../errors.ts";
 import type { KeyOptions } from "../options.ts";
 import type { Manifest, PassedVerification } from "../types.ts";
-import { joined, say, variant } from "../wording.ts";
+import { identityFields, joined, say, variant } from "../wording.ts";
 import type { AgeKeys } from "./key-files.ts";
 import { abbreviatedKey } from "./public-keys.ts";
 
@@ -170,7 +170,7 @@ export class Keyring {
       "KeyMissing",
       joined([
         `${key} is encrypted for ${whom}, and ${given}. Nothing was changed.`,
-        say`Add a recipient's private key to ${variant("--identity-file, or on Kubernetes to ")}the Secret of encryption.identitySecretRef.`,
+        say`Add a recipient's private key to ${variant("--identity-file, or on Kubernetes to ")}the Secret in ${identityFields}.`,
         ...this.firstWarnings,
       ]),
     );

@@ -18,6 +18,10 @@ const pollMs = 15_000;
 const freshMs = 30_000;
 /** How often the side with the newest epoch looks for writes of the other one. */
 const writesCheckMs = 60_000;
+/** After it has found some, it looks in every poll for this long. */
+const closeWatchMs = 300_000;
+/** The longest pause in the other side's writes during which it still counts as serving. */
+const pauseMsMax = 120_000;
 
 /** The end of the other side's newest history. */
 interface LogTail {
@@ -28,10 +32,12 @@ interface LogTail {
 /** A look at the other side's log, by the side that has `epoch`. */
 interface WritesCheck {
   readonly epoch: number;
-  /** By the monotonic clock. */
-  readonly at: number;
   readonly revision: number;
-  readonly hasNewWrites: boolean;
+  /** The times are by the monotonic clock. */
+  readonly at: number;
+  /** When a look last found a higher revision. */
+  readonly roseAt: number;
+  readonly servesUntil: number;
 }
 
 export class EpochWatch {
@@ -66,7 +72,7 @@ export class EpochWatch {
   get newest(): NewestEpoch | undefined {
     const now = this.#monotonicMs();
     if (this.#newest === undefined || now - this.#polledAt > freshMs) return undefined;
-    const isStoring = this.#writesCheck?.hasNewWrites ?? now - this.#grewAt <= freshMs;
+    const isStoring = now <= (this.#writesCheck?.servesUntil ?? this.#grewAt + freshMs);
     return { ...this.#newest, ...(isStoring && { storing: true }) };
   }
 
@@ -109,7 +115,8 @@ export class EpochWatch {
     const { side, otherSide } = this.#pair;
     const epochs = await readEpochs(this.#pair);
     const newest = await describeNewest(this.#pair, epochs, this.#clusterId);
-    this.#dropStaleCheck(newest);
+    if (newest.side !== side || newest.number !== this.#writesCheck?.epoch)
+      this.#writesCheck = undefined;
     const before = this.#tail;
     let tail: LogTail | undefined;
     let logProblem: string | undefined;
@@ -139,21 +146,28 @@ export class EpochWatch {
   /**
    * Only a higher revision counts, because a closed cluster stores log too. If the read fails, the
    * next poll tries again.
+   *
+   * Writes that are found after a minute may be the last ones of a side that has closed since. So
+   * they only make the next polls look too. Writes that those find count until the other side has
+   * paused twice as long as before them. That ends the report soon after a busy side closes, and
+   * keeps it steady for a side that writes or archives seldom.
    */
   async #checkWrites(epoch: number): Promise<void> {
-    const last = this.#writesCheck;
+    const never = Number.NEGATIVE_INFINITY;
+    const last = this.#writesCheck ?? { revision: 0, at: never, roseAt: never, servesUntil: never };
     const at = this.#monotonicMs();
-    if (last !== undefined && at - last.at < writesCheckMs) return;
+    const isEarly = at - last.at < writesCheckMs;
+    if (isEarly && at - last.roseAt > closeWatchMs) return;
     const revision = (await this.#readTail()).segment?.revision ?? 0;
-    const hasNewWrites = last !== undefined && last.revision > 0 && revision > last.revision;
-    this.#writesCheck = { epoch, at, revision, hasNewWrites };
-  }
-
-  /** After a pause, new writes may be of a side that has closed since. */
-  #dropStaleCheck({ number, side }: NewestEpoch): void {
-    const { epoch, at = 0 } = this.#writesCheck ?? {};
-    const isRecent = this.#monotonicMs() - at <= 2 * writesCheckMs;
-    if (side !== this.#pair.side || number !== epoch || !isRecent) this.#writesCheck = undefined;
+    const hasRisen = last.revision > 0 && revision > last.revision;
+    const pauseMs = Math.min(Math.max(2 * (at - last.roseAt), freshMs), pauseMsMax);
+    this.#writesCheck = {
+      epoch,
+      revision,
+      at,
+      roseAt: hasRisen ? at : last.roseAt,
+      servesUntil: hasRisen && isEarly ? at + pauseMs : last.servesUntil,
+    };
   }
 
   async #readTail(): Promise<LogTail> {

@@ -116,6 +116,7 @@ const barWidth = 72;
 const gapCauses = {
   FellBehind: "the archiver fell behind",
   Replaced: "the cluster's data was replaced",
+  EncryptionChanged: "encryption was switched on or off",
   HandedOver: "the cluster handed over, and no write was lost",
   Missing: "a segment or a base is missing",
 } as const;

@@ -7,6 +7,7 @@ import { utcText } from "../../lib/text/moment.ts";
 import {
   type ClaimedEpoch,
   type ReachedPoint,
+  type StandbyReason,
   type StandbyStatus,
   standbyStatusMessage,
 } from "../archive-types.ts";
@@ -99,6 +100,16 @@ const iso = (ms: number): string => new Date(ms).toISOString();
 const summaryOf = ({ state, problem, source, lacks, promotionLapsed }: StandbyStatus): string =>
   `${state} ${source} ${problem} ${lacks} ${promotionLapsed}`;
 
+interface StandbyProblem {
+  readonly reason: BackupError["code"] | StandbyReason;
+  readonly text: JobText;
+}
+
+const problemOf = (
+  reason: StandbyProblem["reason"],
+  text: JobText | undefined,
+): StandbyProblem | undefined => (text === undefined ? undefined : { reason, text });
+
 function reachedBy({ replay, metadata }: LoadedState): ReachedPoint {
   const { index, revision } = replay.position;
   return { history: metadata.history, index, revision, time: iso(metadata.timeMs) };
@@ -121,7 +132,7 @@ class StandbyRun {
    */
   #missed: Missed | undefined;
   /** Why the last round failed. */
-  #problem: JobText | undefined;
+  #problem: BackupError | undefined;
   /** The message for the status, if the last round was too slow for a handover. */
   #slowness: string | undefined;
   /** Whether the last round found nothing to load. */
@@ -231,7 +242,7 @@ class StandbyRun {
   async #round(polledAt: number): Promise<readonly JobText[] | undefined> {
     const decision = await this.#withClaim(await this.#decide(polledAt));
     if (decision.kind === "Exit") throw decision.problem;
-    if ("problem" in decision) this.#problem = decision.problem.text;
+    if ("problem" in decision) this.#problem = decision.problem;
     return decision.kind === "Promote" ? decision.notes : undefined;
   }
 
@@ -389,7 +400,7 @@ class StandbyRun {
     // If the storage has failed in this round, it has failed again since. `notes` have that cause, so
     // it is not repeated.
     const once = (sentences: readonly string[]): string[] =>
-      sentences.filter((it) => it !== String(this.#problem));
+      sentences.filter((it) => it !== String(this.#problem?.text));
     const all = [
       ...notes,
       ...once([...preempted, ...recorded]),
@@ -403,10 +414,11 @@ class StandbyRun {
   logStatus(): void {
     const status = this.#status();
     this.#loggedSummary = summaryOf(status);
-    const problem = this.#firstProblem();
+    const { reason, text: problem } = this.#firstProblem() ?? {};
     const lacks = this.#missed?.lacks;
     this.#job.logger[status.problem === undefined ? "info" : "warn"](standbyStatusMessage, {
       status,
+      ...(reason && { "problem-reason": reason }),
       // Those texts of `status` that have options or choices, as data.
       ...(problem instanceof Wording && { "problem-data": problem }),
       ...(lacks instanceof Wording && { "lacks-data": lacks }),
@@ -418,7 +430,7 @@ class StandbyRun {
     const view = this.#view;
     const follower = this.#follower;
     const { loaded } = this.#replica;
-    const problem = this.#firstProblem();
+    const problem = this.#firstProblem()?.text;
     const always: StandbyStatus = {
       state: this.#state(),
       ...(problem !== undefined && { problem: String(problem) }),
@@ -456,19 +468,20 @@ class StandbyRun {
   }
 
   /** The status has room for one problem. These are in the order of their priority. */
-  #firstProblem(): JobText | undefined {
+  #firstProblem(): StandbyProblem | undefined {
     const { loaded } = this.#replica;
     const successorWrites = this.#missed?.successor && this.#missed.lacks;
     const awaitsHandover = loaded && this.#file.awaited && !this.#isPromoting;
     return (
       this.#failure() ??
-      this.#follower.mismatch ??
-      this.#follower.notice ??
-      successorWrites ??
-      this.#takeover.obstacle ??
-      (loaded && this.#lockOutProblem(loaded)) ??
-      (awaitsHandover ? this.#slowness : undefined) ??
-      this.#missingBase()
+      problemOf("InvalidRequest", this.#file.problem) ??
+      problemOf("DataDiffers", this.#follower.mismatch) ??
+      problemOf("OtherHistory", this.#follower.notice) ??
+      problemOf("SourceReplaced", successorWrites) ??
+      problemOf("CannotTakeOver", this.#takeover.obstacle) ??
+      problemOf("CannotTakeOver", loaded && this.#lockOutProblem(loaded)) ??
+      problemOf("TooSlow", awaitsHandover ? this.#slowness : undefined) ??
+      problemOf("NoArchive", this.#missingBase())
     );
   }
 
@@ -488,13 +501,17 @@ class StandbyRun {
     return this.#isStorageFailing || this.#job.destination.silentMs() > slowStorageMs;
   }
 
-  #failure(): JobText | undefined {
+  #failure(): StandbyProblem | undefined {
     const { destination } = this.#job;
     const slow = `${destination.uri} has not answered for over ${slowStorageMs / 1000} s.`;
-    const problem = this.#problem ?? (this.#isStorageUnavailable ? slow : undefined);
+    const reason = this.#problem?.code ?? "DestinationUnreachable";
+    const problem = this.#problem?.text ?? (this.#isStorageUnavailable ? slow : undefined);
     const isBlocked = this.#file.asked === "IfSourceStopped" && this.#replica.loaded !== undefined;
-    if (problem === undefined || !isBlocked) return problem ?? this.#file.problem;
-    return say`${problem} The promotion waits. Force promotes what the standby has.`;
+    if (problem === undefined || !isBlocked) return problemOf(reason, problem);
+    return problemOf(
+      reason,
+      say`${problem} The promotion waits. Force promotes what the standby has.`,
+    );
   }
 
   #state(): StandbyStatus["state"] {

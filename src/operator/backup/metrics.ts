@@ -4,7 +4,9 @@
  * The help texts use the terms archive, base, segment, gap and proof, which
  * docs/concepts.md#the-archive defines.
  */
+
 import { Counter, Gauge, type Registry } from "prom-client";
+import { isExpectedGap } from "../../backup/index.ts";
 import {
   conditionOf,
   type EtcdBackupSchedule,
@@ -157,7 +159,7 @@ function archiveGauges(make: (name: string, help: string) => Gauge<BackupLabel>)
     missingGaps: gauge("missing_gaps", "The gaps whose segment or base is missing in the storage."),
     lastGap: gauge(
       "last_gap_timestamp_seconds",
-      "The end of the newest gap that no restore or recovery has caused, or 0.",
+      "The end of the newest gap that no restore, recovery or switch of encryption has caused, or 0.",
     ),
     provenUntil: gauge(
       "proven_timestamp_seconds",
@@ -242,7 +244,7 @@ export function showSchedule(metrics: BackupMetrics, schedule: EtcdBackupSchedul
   show("complete", secondsOf(archive?.completeTime));
   show("gaps", gaps?.length);
   show("missingGaps", gaps?.filter(({ cause }) => cause === "Missing").length);
-  show("lastGap", gaps && (secondsOf(gaps.find(({ cause }) => cause !== "Replaced")?.to) ?? 0));
+  show("lastGap", gaps && (secondsOf(gaps.find((it) => !isExpectedGap(it))?.to) ?? 0));
   show("provenUntil", secondsOf(archive?.proven?.to));
   show("restoreSeconds", archive?.proven?.restoreSeconds);
   show("proofFailed", archive && Number(archive.proofProblem !== undefined));

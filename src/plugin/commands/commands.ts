@@ -50,10 +50,10 @@ const inspecting: readonly PluginCommand[] = [
     use: "status [CLUSTER]",
     short: "List the clusters of a namespace, or describe one",
     about:
-      "With a name, it shows the members, the conditions, what the operator does and waits for, incidents and backups. The exit code is then 1 if the cluster is not available.",
+      "With a name, it shows the problems of the cluster and its schedules, the worst first, and then the members and the backups. The exit code is then 1 if the cluster is not available.",
     examples: [
       ["List the clusters of all namespaces", "status -A"],
-      ["Watch one cluster", "status orders --watch"],
+      ["Watch one cluster, with all details", "status orders -o wide --watch"],
       ["Print its state for a script", "status orders -o json"],
     ],
     flags: commandFlags.status,

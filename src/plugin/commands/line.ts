@@ -46,8 +46,9 @@ export function readLine(use: string, invocation: Invocation, parent = ""): Comm
     throw new UsageError(`name the cluster: kubectl quoin ${usage}`);
   }
   const flags = givenFlags(invocation);
-  if (!["table", "json", undefined].includes(flags.output)) {
-    throw new UsageError(`set --output to table or json; it is ${quoted(flags.output ?? "")}`);
+  const formats = command === "status" ? ["wide", "table", "json"] : ["table", "json"];
+  if (flags.output !== undefined && !formats.includes(flags.output)) {
+    throw new UsageError(`set --output to ${formats.join(" or ")}; it is ${quoted(flags.output)}`);
   }
   const defaultMs = command === "list" ? listTimeoutMs : waitTimeoutMs;
   const timeoutMs = flags.timeout === undefined ? defaultMs : parsePeriod(flags.timeout);

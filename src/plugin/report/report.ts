@@ -102,7 +102,7 @@ async function collectObjects(
   const found = all.filter((it): it is Pod => it.kind === pods.kind);
   const clusterEvents = events.filter(({ regarding }) => regarding?.uid === cluster.metadata.uid);
   const nowMs = context.clock.wallMs();
-  bundle.files.set("status.txt", redactText(describeCluster(view, nowMs)));
+  bundle.files.set("status.txt", redactText(describeCluster(view, nowMs, { output: "wide" })));
   bundle.files.set("plan.txt", redactText(describePlan(cluster, found, clusterEvents, nowMs)));
   return found;
 }

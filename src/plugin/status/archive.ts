@@ -3,47 +3,98 @@
  *
  * See docs/concepts.md#the-archive.
  */
+import { reportedGapsMax } from "../../backup/index.ts";
 import {
+  type ArchiveStatus,
   type ClusterStandby,
   consentsTo,
   type EtcdBackupSchedule,
   type EtcdCluster,
   isPrimary,
 } from "../../operator/types/index.ts";
-import { age, durationText, hanging } from "./table.ts";
-
-export const row = (name: string, text: string | false | undefined): string =>
-  text ? `  ${name.padEnd(12)} ${hanging(text, 15)}\n` : "";
+import { age, durationText, row } from "./table.ts";
 
 const unprovenTexts = {
   NoDrill: "none, because spec.verify is not Restore",
   NoPrivateKey: "none, because spec.encryption has no private key",
 };
 
-/** Empty for a schedule that has never archived. */
-export function describeArchive({ metadata, spec, status }: EtcdBackupSchedule): string {
-  if (status?.archive === undefined && spec.continuous === undefined) return "";
-  const archive = status?.archive ?? {};
-  const { firstRestorableTime: first, lastRevision, lagSeconds, unproven } = archive;
-  // Without completeTime, the cluster has no backup yet from which its log could be replayed. The
-  // other times may then be those of an earlier cluster of this name.
-  const isOwn = archive.completeTime !== undefined;
-  const proven = isOwn ? archive.proven : undefined;
+/** A time that can be restored, or one that cannot. */
+interface ArchivePart {
+  readonly from: string;
+  readonly to: string;
+  /** Only a gap has a cause. */
+  readonly cause?: string;
+}
+
+/** The stretches of unbroken log and the gaps, oldest first. A gap can also come first or last. */
+function partsOf(archive: ArchiveStatus): ArchivePart[] {
   const last = archive.completeTime ?? archive.lastRestorableTime;
+  let from = archive.firstRestorableTime;
+  const gaps = (archive.gaps ?? []).toSorted((a, b) => Date.parse(a.from) - Date.parse(b.from));
+  if (from === undefined || last === undefined) return gaps;
+  const parts: ArchivePart[] = [];
+  for (const gap of gaps) {
+    if (!isAfter(from, gap.from) && !isAfter(from, last)) parts.push({ from, to: gap.from });
+    parts.push(gap);
+    if (isAfter(gap.to, from)) from = gap.to;
+  }
+  return isAfter(from, last) ? parts : [...parts, { from, to: last }];
+}
+
+const isAfter = (a: string, b: string): boolean => Date.parse(a) > Date.parse(b);
+
+const rangeText = ({ from, to }: ArchivePart): string => `${from} to ${to}`;
+
+function newestText(stretch: ArchivePart, { lastRevision, lagSeconds }: ArchiveStatus): string {
   const revision = lastRevision === undefined ? "" : ` (revision ${lastRevision})`;
-  const times = first && last && `${first} to ${last}${revision}`;
+  const lag = lagSeconds === undefined ? "" : `, ${durationText(lagSeconds)} behind`;
+  return rangeText(stretch) + revision + lag;
+}
+
+/**
+ * Without completeTime, the cluster has no backup yet from which its log could be replayed. The
+ * other times may then be those of an earlier cluster of this name.
+ */
+const hasOwnBase = (archive: ArchiveStatus): boolean => archive.completeTime !== undefined;
+
+/** One line with the newest stretch. Empty until the archiver has read the storage. */
+export function archiveRows({ metadata, status }: EtcdBackupSchedule, isNamed: boolean): string {
+  if (status?.archive === undefined) return "";
+  const { archive } = status;
+  const parts = partsOf(archive);
+  const newest = parts.findLast((it) => it.cause === undefined);
+  const name = isNamed ? `${metadata.name}: ` : "";
+  if (newest === undefined) return row("Restorable", `${name}nothing yet`);
+  const more = parts.length > 1 ? "; -o wide has the gaps and other times" : "";
+  if (hasOwnBase(archive)) return row("Restorable", name + newestText(newest, archive) + more);
+  return row("Also stored", `${name}${rangeText(newest)}, possibly of another cluster${more}`);
+}
+
+/** Every stretch and gap, and the proof. Empty until the archiver has read the storage. */
+export function describeArchive({ metadata, status }: EtcdBackupSchedule): string {
+  if (status?.archive === undefined) return "";
+  const { archive } = status;
+  const { history, unproven } = archive;
+  const isOwn = hasOwnBase(archive);
+  const parts = partsOf(archive);
+  const newest = parts.findLast((it) => it.cause === undefined);
+  const partRow = (part: ArchivePart, at: number): string => {
+    if (part.cause !== undefined) return row("Gap", `${rangeText(part)} (${part.cause})`);
+    if (!isOwn) return row("Also stored", `${rangeText(part)}, possibly of another cluster`);
+    const isCut = at === 0 && archive.gaps?.length === reportedGapsMax;
+    const doubt = isCut ? ", with any older gaps, which kubectl quoin backup list has" : "";
+    return row("Restorable", part === newest ? newestText(part, archive) : rangeText(part) + doubt);
+  };
+  const proven = isOwn ? archive.proven : undefined;
   const proof = proven
-    ? `${proven.from} to ${proven.to}; the last replay took ${durationText(proven.restoreSeconds)}`
+    ? `${rangeText(proven)}; the last replay took ${durationText(proven.restoreSeconds)}`
     : "nothing yet";
   return [
-    `ARCHIVE of ${metadata.name}${archive.history ? `, history ${archive.history}` : ""}\n`,
-    row("Restorable", (isOwn && times) || "nothing yet"),
-    row("Also stored", !isOwn && times && `${times}, possibly of another cluster`),
-    ...(archive.gaps ?? []).map(({ from, to, cause }) => row("Gap", `${from} to ${to} (${cause})`)),
-    row("Lag", lagSeconds !== undefined && durationText(lagSeconds)),
+    `ARCHIVE of ${metadata.name}${history ? `, history ${history}` : ""}\n`,
+    row("Restorable", !(isOwn && newest) && "nothing yet"),
+    ...parts.map(partRow),
     row("Proven", unproven && !proven ? unprovenTexts[unproven] : proof),
-    row("PROOF FAILED", archive.proofProblem),
-    row("Problem", archive.upkeepProblem),
   ].join("");
 }
 

@@ -6,7 +6,7 @@ import {
   type EtcdCluster,
   lifeOf,
 } from "../../operator/types/index.ts";
-import { row } from "./archive.ts";
+import { row } from "./table.ts";
 
 const siteNotes = {
   Silent: "; another Kubernetes wrote it, and had stopped",

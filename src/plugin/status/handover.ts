@@ -18,8 +18,7 @@ import {
   sideOf,
 } from "../../operator/types/index.ts";
 import { pluginFor, type Reach } from "../commands/printed.ts";
-import { row } from "./archive.ts";
-import { age } from "./table.ts";
+import { age, row } from "./table.ts";
 
 const command = ({ metadata }: EtcdCluster, reach: Reach): string =>
   `${pluginFor(reach)} switchover ${metadata.name}`;
@@ -63,11 +62,9 @@ export function handoverWork(cluster: EtcdCluster, reach: Reach): string[] {
 export function describePair(cluster: EtcdCluster): string {
   const { pair } = cluster.spec;
   if (pair === undefined) return "";
-  return [
-    `PAIR with ${otherSideOf(cluster)}\n`,
-    row("Primary", `${pair.primary}, as this side's spec says`),
-    row("Epoch", epochText(cluster)),
-  ].join("");
+  const epoch = epochText(cluster);
+  const primary = `this side's spec names ${pair.primary} as the primary`;
+  return row("Pair", `with ${otherSideOf(cluster)}; ${primary}${epoch ? `; ${epoch}` : ""}`);
 }
 
 /** A standby has no epoch, and needs none. */
@@ -75,13 +72,13 @@ function epochText(cluster: EtcdCluster): string | undefined {
   const epoch = epochOf(cluster);
   switch (epoch.kind) {
     case "Claimed":
-      return `${epoch.number}, the last that this side has claimed`;
+      return `it last claimed epoch ${epoch.number}`;
     case "Forced":
-      return `none yet: this side serves by a consent given at ${epoch.forcedAt}`;
+      return `no epoch yet: it serves by a consent given at ${epoch.forcedAt}`;
     case "Unread":
-      return "claimed by a reopening, but its number is not known yet";
+      return "a reopening has claimed an epoch, whose number is not known yet";
     case "None":
-      return lifeOf(cluster).kind === "Formed" ? "none" : undefined;
+      return lifeOf(cluster).kind === "Formed" ? "no epoch" : undefined;
   }
 }
 

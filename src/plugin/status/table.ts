@@ -13,6 +13,18 @@ export const indent = (text: string): string => text.replace(/^(?=.)/gm, "  ");
 export const hanging = (message: string, width: number): string =>
   message.replaceAll("\n", `\n${" ".repeat(width)}`);
 
+const lineLengthMax = 120;
+
+/** Gives each sentence of a long line its own line, and so cuts no command. Choices and quotations stay as they are. */
+export const inShortLines = (text: string): string =>
+  text.replace(/^(?!- | ).+/gm, (line) =>
+    line.length > lineLengthMax ? line.replace(/(?<=\.) (?=[A-Z])/g, "\n") : line,
+  );
+
+/** A line with a label. Empty without a text. */
+export const row = (name: string, text: string | false | undefined): string =>
+  text ? `  ${name.padEnd(12)} ${hanging(text, 15)}\n` : "";
+
 const day = 86_400;
 
 /** Formats a duration, such as `45s`, `2m30s`, `12m`, `5h` or `3d`. */

@@ -199,22 +199,43 @@ function hasArchivedSinceStart({ cluster, schedules: [schedule] }: SwitchSide): 
 export const isPromotedAndArchiving = (to: SwitchSide): boolean =>
   isFinal(to.cluster.status?.transition?.phase ?? "Completed") && hasArchivedSinceStart(to);
 
-const activityLines = (side: SwitchSide): string[] => [
-  ...[activityOf(side.cluster), ...problemLinesOf(side.cluster)].map(
-    (text) => `${side.title}: ${text}`,
-  ),
-  ...reminderOf(side),
-];
+/** What the stage waits for. Undefined for one that changes a spec. */
+export function stageText({ from, to }: SwitchSides, stage: SwitchStage): string | undefined {
+  const texts: Partial<Record<SwitchStage, string>> = {
+    arming: `waiting until ${to.title} is ready to take over`,
+    handingOver: `waiting until ${to.title} has taken over`,
+    settling: `waiting for the members and the archive of ${to.title}`,
+    turning: `waiting until ${from.title} follows as the standby`,
+  };
+  return texts[stage];
+}
 
-/** What a waiting stage waits for. */
-export function waitLines({ from, to }: SwitchSides, stage: SwitchStage): string[] {
-  if (stage === "arming") return activityLines(to);
-  if (stage === "turning")
-    return [...activityLines(from), ...(serves(to.cluster) ? [] : activityLines(to))];
+/** What the operators do in a stage, and their problems. */
+export const waitLines = (sides: SwitchSides, stage: SwitchStage): string[] =>
+  stageLines(sides, stage, (cluster) => [activityOf(cluster), ...problemLinesOf(cluster)]);
+
+/** The same for those sides only that have a problem, or that their operator has not seen. */
+export const troubleLines = (sides: SwitchSides, stage: SwitchStage): string[] =>
+  stageLines(sides, stage, (cluster) => {
+    const isFine = isObserved(cluster) && conditionOf(cluster, "Degraded")?.status !== "True";
+    return isFine ? [] : [activityOf(cluster), ...problemLinesOf(cluster)];
+  });
+
+function stageLines(
+  { from, to }: SwitchSides,
+  stage: SwitchStage,
+  linesOf: (cluster: EtcdCluster) => string[],
+): string[] {
+  const about = (side: SwitchSide): string[] => {
+    const lines = linesOf(side.cluster).map((text) => `${side.title}: ${text}`);
+    return lines.length === 0 ? [] : [...lines, ...reminderOf(side)];
+  };
+  if (stage === "arming") return about(to);
+  if (stage === "turning") return [...about(from), ...(serves(to.cluster) ? [] : about(to))];
   const [schedule] = to.schedules;
   const archiving = schedule && conditionOf(schedule, "Archiving");
-  const why = archiving?.status === "False" ? `: ${archiving.message}` : "";
-  const isAwaited = stage === "settling" && !hasArchivedSinceStart(to);
-  const archive = isAwaited ? [`waiting for the archive of ${to.title}${why}`] : [];
-  return [...activityLines(from), ...activityLines(to), ...archive];
+  const isStopped =
+    stage === "settling" && !hasArchivedSinceStart(to) && archiving?.status === "False";
+  const archive = isStopped ? [`${to.title} does not archive: ${archiving.message}`] : [];
+  return [...about(from), ...about(to), ...archive];
 }

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import {
   type ArchiveStore,
   endOf,
@@ -12,6 +13,7 @@ import {
 } from "../../../src/backup/archive/index.ts";
 import { historyKey } from "../../../src/backup/archive/names.ts";
 import { completeMsOf, timeLineOf } from "../../../src/backup/choice/time-line.ts";
+import { Keyring } from "../../../src/backup/encryption/keyring.ts";
 import { BackupError } from "../../../src/backup/errors.ts";
 import { lineageRef, parentRefsOf } from "../../../src/backup/graph/index.ts";
 import { runNewest } from "../../../src/backup/look-up/newest.ts";
@@ -227,6 +229,19 @@ test("a high revision does not make a cluster without parents a relative, also i
   const followed = { history: first.history.id, manifest: madeManifest(startMs) };
   const { next, unrelated } = chooseHistory(histories, followed, () => true);
   assert.deepEqual([next, unrelated.map(({ id }) => id)], [undefined, [recovered.history.id]]);
+});
+
+test("a switch of encryption is no damage, unless the earlier history lacks a segment", async () => {
+  const { memory, shop, first } = await source();
+  const middle = await first.write(35);
+  await first.write(38);
+  const recipients = [await identityToRecipient(await generateX25519Identity())];
+  const sealed = storeOn(memory, new Keyring({ recipients, identities: new Map() }));
+  await (await begin(sealed, 60, [first], { cause: "Missing" })).write(65);
+  const causes = async () => timeLineOf(await readArchive(shop)).gaps.map(({ cause }) => cause);
+  assert.deepEqual(await causes(), ["EncryptionChanged"]);
+  await memory.delete(middle.key);
+  assert.deepEqual(await causes(), ["Missing"]);
 });
 
 test("a gap before the first history of another lineage is no damage", async () => {

@@ -155,14 +155,18 @@ test("kubectl quoin status shows members, conditions and how to end an incident"
   assert.match(list.text, /^plugin +3\/3 +True +Stable +QuorumLost/m);
   assert.match((await quoin("status -A")).text, /^default\/plugin /m);
 
-  const { code, text } = await quoin("status plugin");
+  const brief = await quoin("status plugin");
+  assert.match(brief.text.split("\n")[1] ?? "", /CRITICAL +QuorumLost/);
+  assert.doesNotMatch(brief.text, /Available|Degraded|INCIDENT/);
+  const { code, text } = await quoin("status plugin -o wide");
+  assert.equal(brief.code, code);
   assert.equal(code, 0);
   assert.match(text, /EtcdCluster default\/plugin: 3 of 3 members ready/);
   assert.match(text, /Available +True QuorumHealthy, for \d+[hd]: 3 of 3 members are healthy/);
   assert.match(text, /old-full-b2c4d +8e9e05c52164694d +leader +yes +2 +1000 +64.0 KiB/);
   assert.match(
     text,
-    /Degraded +True QuorumLost.*CRITICAL +QuorumLost: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md/s,
+    /CRITICAL +QuorumLost: 1 of 3 answers\n +what to do +docs\/runbooks\/quorum-lost.md.*Degraded +True QuorumLost/s,
   );
   assert.match(text, /INCIDENT 7f3a, for \w+: 2 of 3 volumes are gone/);
   assert.match(text, /old-full-f6g7h +Destroyed +- +- +its volume is gone/);
@@ -170,7 +174,7 @@ test("kubectl quoin status shows members, conditions and how to end an incident"
   const [, patch = ""] =
     /kubectl -n default patch etcdcluster plugin --type=merge -p '(.*)'/.exec(text) ?? [];
   await api.patch(resources.etcdClusters, "default", "plugin", JSON.parse(patch));
-  assert.match((await quoin("status plugin")).text, /Consent .*given/);
+  assert.match((await quoin("status plugin -o wide")).text, /Consent .*given/);
 
   const missing = await quoin("status nobody");
   assert.deepEqual([missing.code, missing.text], [1, ""]);
@@ -303,7 +307,7 @@ test("kubectl quoin backup --wait follows the backup to its end", { skip }, asyn
   assert.equal(bad.code, 1);
   assert.match(bad.text, /Failed: NoSpace full/);
 
-  const { text } = await quoin("status plugin");
+  const { text } = await quoin("status plugin -o wide");
   assert.match(text, /^nightly +0 3 \* \* \*/m);
   assert.match(text, /^waited +Succeeded +\w+ +Restore +42 +3.2 MiB +pvc:/m);
   assert.match(text, /the newest verified is \w+ old/);
@@ -356,7 +360,7 @@ test("kubectl quoin restore makes a new cluster like the old one, or goes back i
   });
   assert.deepEqual([back.code, back.errors], [0, ""]);
   assert.match(back.text, /Restoring took 8s\n.*Completed: 3 members/);
-  assert.match((await quoin("status plugin")).text, /^r3 +InPlace +Completed/m);
+  assert.match((await quoin("status plugin -o wide")).text, /^r3 +InPlace +Completed/m);
 });
 
 test("kubectl quoin restore makes a valid name for the longest cluster name", {

@@ -46,7 +46,7 @@ test("a lost source without spec.pair says that its standby has taken over, befo
   assert.match(pair.site(a).says("Degraded"), /make sure that ns\/b neither serves/);
   pair.apply(a, { handover: { id: "h", standby: b, reopen: true } });
   await pair.settle();
-  assert.match(pair.site(a).says("Degraded"), /ns\/b has taken over.*--in-place$/s);
+  assert.match(pair.site(a).says("Degraded"), /ns\/b has taken over.*--in-place --wait$/s);
 });
 
 test("a standby without spec.pair that loses its volume after the takeover is led to a promotion", async () => {

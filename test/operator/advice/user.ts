@@ -164,7 +164,9 @@ export class User {
     } as unknown as KubeApi;
     let printed = "";
     const print = (text: string): string => (printed += text);
-    const code = await runPlugin(args, {
+    // The model moves only after the command has ended.
+    const withoutWait = args.filter((it) => it !== "--wait");
+    const code = await runPlugin(withoutWait, {
       clock: {
         nowMs: () => 0,
         wallMs: () => site.nowMs,

@@ -439,10 +439,11 @@ test("after a restore, new members and the end of the restore do not interrupt t
 });
 
 test("a schedule whose cluster is being restored does not warn that there is no backup", () => {
-  const transition = { kind: "Restore", phase: "Restoring" };
-  const restoring = { ...cluster(), status: { transition } } as EtcdCluster;
+  const transition = { kind: "Restore", phase: "Restoring", phases: [] };
+  const restoring = { ...cluster(), status: { transition } } as unknown as EtcdCluster;
   const { notice } = planSchedule(observedSchedule({ cluster: restoring }));
-  assert.match(JSON.stringify(notice), /Normal.*restored.*no backup/);
+  assert.match(JSON.stringify(notice), /Normal.*restored/);
+  assert.doesNotMatch(JSON.stringify(notice), /no backup/);
 });
 
 test("the start of a restore replaces the archiver only if its expiry could reach the source", () => {

@@ -103,7 +103,10 @@ test("a later schedule finds newer data after a start from an old location", asy
   await world.outcome();
   assert.equal(await world.scheduled("old").outcome(), "x 5");
   assert.equal(await world.scheduled("new").outcome(), "x 5, EarlierDataFound");
-  assert.match(world.message, /kubectl quoin -n ns restore a --storage=\S+x-9.db --in-place$/m);
+  assert.match(
+    world.message,
+    /kubectl quoin -n ns restore a --storage=\S+x-9.db --in-place --wait$/m,
+  );
 });
 
 test("an unreadable storage stops the cluster until it is read or skipped", async () => {

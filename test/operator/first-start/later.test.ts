@@ -99,7 +99,7 @@ test("earlier data is Critical until it is restored", () => {
   );
   assert.match(
     shown,
-    /kubectl quoin -n ns restore a --schedule=nightly --history=old --in-place$/m,
+    /kubectl quoin -n ns restore a --schedule=nightly --history=old --in-place --wait$/m,
   );
   for (const [lineage = "", expected] of [
     [world.cluster.status?.lineage, "Critical False"],
@@ -133,7 +133,7 @@ test("the plan carries the restore as a remedy, but offers none that a pause wou
   run(world);
   assert.match(
     advised(),
-    /^accept the loss of all writes since the empty start, .*--in-place,.*earlier data/,
+    /^accept the loss of all writes since the empty start, .*--in-place --wait,.*earlier data/,
   );
   world.edit({ paused: true });
   assert.match(advised(), /^remove spec.paused,accept the loss of the earlier data, [^,]*$/);

@@ -76,7 +76,7 @@ const readings: readonly (readonly [RegExp, Reading])[] = [
       mend(() => Object.assign(files.secrets, { [name]: safe[name] })),
   ],
   [
-    /a recipient's private key (in|to the Secret of) encryption.identitySecretRef/g,
+    /a recipient's private key (to the Secret )?in .*spec.bootstrap.restore.encryption.identitySecretRef/g,
     (owner) =>
       mend(() => {
         const name = Object.keys(owner.safe).findLast((it) => it.startsWith("key-")) ?? "";

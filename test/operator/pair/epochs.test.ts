@@ -376,7 +376,7 @@ test("after an old manifest in an outage, both sides advise keeping the promoted
     pair.sync(a);
     await pair.wait(60);
     assert.equal(severityOf(pair, b, "TurnNotClaimed"), "Warning");
-    assert.match(describePair(pair.site(b).cluster), /Epoch +none yet/);
+    assert.match(describePair(pair.site(b).cluster), /no epoch yet/);
     pair.bucket.isDown = false;
     await pair.wait(60);
     await pair.wait(60);
@@ -386,7 +386,10 @@ test("after an old manifest in an outage, both sides advise keeping the promoted
       ["Critical", "Critical"],
     );
     assert.equal(severityOf(pair, b, "SuccessorFound"), undefined);
-    assert.match(describePair(pair.site(b).cluster), new RegExp(`Epoch +${earlier.length + 2},`));
+    assert.match(
+      describePair(pair.site(b).cluster),
+      new RegExp(`claimed epoch ${earlier.length + 2}\\b`),
+    );
     for (const side of sides)
       assert.deepEqual(pair.plans.get(side)?.remedies?.[0], editRemedy({ "spec.pair.primary": b }));
     pair.sync(b);

@@ -231,7 +231,7 @@ export class Pair {
   /** Settles. Then the primary serves, the other side follows it, and neither has a problem. */
   async assertServedBy(primary: Side): Promise<void> {
     await this.settle();
-    // The winner of a split brain needs a minute to see that the other side's writes have ended.
+    // The winner of a split brain needs up to two minutes to see that the other side's writes have ended.
     if (this.site(primary).schedule.status?.archive?.turn?.storing) await this.wait(130);
     const source = this.site(primary);
     const standby = this.site(otherThan(primary));

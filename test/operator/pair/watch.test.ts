@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logPrefix } from "../../../src/backup/archive/names.ts";
 import { EpochWatch } from "../../../src/backup/epochs/watch.ts";
+import { consentFor } from "../../../src/operator/types/index.ts";
 import { otherThan, type Side, sides } from "./bucket.ts";
 import { promote, started } from "./steps.ts";
 
 const [a, b] = sides;
 
 /** Both sides take writes, and `b` has epoch 2. The watch of `side` has seen that. */
-async function splitBrain(side: Side) {
+async function splitBrain(side: Side, polls = 8) {
   const pair = await started();
   await promote(pair);
   const { bucket } = pair;
@@ -27,9 +28,9 @@ async function splitBrain(side: Side) {
       await watch.poll();
     }
   };
-  await poll(8);
-  assert.deepEqual([watch.newest?.storing, watch.problem], [true, undefined]);
-  return { watch, poll, otherLog };
+  await poll(polls);
+  if (polls === 8) assert.deepEqual([watch.newest?.storing, watch.problem], [true, undefined]);
+  return { pair, watch, poll, otherLog };
 }
 
 for (const side of [a, b]) {
@@ -48,6 +49,28 @@ test("one failed read does not end the report that both sides serve", async () =
   for (const unlistable of [otherLog, undefined, undefined, undefined, undefined]) {
     await poll(1, unlistable);
     assert.equal(watch.newest?.storing, true);
+  }
+});
+
+test("45 s after the old source has closed, it is not reported as serving, whenever it closed", async () => {
+  for (let polls = 1; polls <= 9; polls++) {
+    const { pair, watch, poll } = await splitBrain(b, polls);
+    pair.sync(b, { consent: consentFor("follow", pair.site(a).cluster) });
+    await pair.until(() => !pair.site(a).serves);
+    await poll(3);
+    for (let left = 8; left > 0; left--) {
+      await poll(1);
+      assert.equal(watch.newest?.storing, undefined, `closed after ${polls} polls`);
+    }
+  }
+});
+
+test("a side that takes one write a minute is reported without a break", async () => {
+  const { pair, watch, poll } = await splitBrain(b);
+  for (let at = 1; at <= 24; at++) {
+    pair.isWriting = at % 4 === 0;
+    await poll(1);
+    if (at > 5) assert.equal(watch.newest?.storing, true, `poll ${at}`);
   }
 });
 

@@ -38,6 +38,7 @@ class StandbyWorld extends World {
   report: StandbyStatus | undefined = { state: "Following", replayedTime, lagSeconds: 2 };
   reportedAt: string | undefined;
   promote: string | undefined;
+  problemReason = "";
   made: Job[] = [];
   schedules: EtcdBackupSchedule[] = [];
 
@@ -52,7 +53,10 @@ class StandbyWorld extends World {
     const { report, promote, reportedAt = this.now } = this;
     const job = [...this.jobs.values()].find(({ done }) => !done);
     const pod = { name: "pod", uid: "pod", ...(promote && { promote }) };
-    const standby = job && { pod, ...(report && { report, reportedAt }) };
+    const standby = job && {
+      pod,
+      ...(report && { report, reportedAt, problemReason: this.problemReason }),
+    };
     const promotionWarning = warningFor(this.cluster, this.schedules);
     return { ...super.observe(), promotionWarning, ...(standby && { standby }) };
   }
@@ -281,14 +285,18 @@ test("a standby that fails, falls silent or has no pod is not Ready, and keeps i
   world.reportedAt = world.now;
   world.nowMs += 301_000;
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: .*\n.*no status/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*no longer reports\n.*no status/);
   world.reportedAt = undefined;
   world.report = { state: "Failing", problem: "No such bucket.", replayedTime };
   run(world);
   assert.match(world.says("Ready"), /^False StandbyFailing: .*\nNo such bucket\.\n.* logs/);
+  world.problemReason = "BucketMissing";
+  run(world);
+  assert.match(world.says("Ready"), /^False StandbyFailing: .*storage does not exist\n/);
+  world.problemReason = "DataDiffers";
   world.report = { state: "Following", problem: "HashKV differs.", replayedTime, source: "Live" };
   run(world);
-  assert.match(world.says("Degraded"), /^True StandbyFailing: .*\nHashKV differs/);
+  assert.match(world.says("Degraded"), /^True StandbyFailing: .*has differed.*\nHashKV differs/);
   assert.match(world.says("Ready"), /^False/);
   world.report = undefined;
   run(world);

@@ -142,7 +142,12 @@ test("a Job's text cannot pass for a choice of the operator", () => {
 
 async function standbyAdvice(notice: Wording) {
   const status = { state: "Following", problem: String(notice) };
-  const line = JSON.stringify({ msg: standbyStatusMessage, status, "problem-data": notice });
+  const line = JSON.stringify({
+    msg: standbyStatusMessage,
+    status,
+    "problem-data": notice,
+    "problem-reason": "OtherHistory",
+  });
   const api = {
     async *logs() {
       yield line;
@@ -150,7 +155,11 @@ async function standbyAdvice(notice: Wording) {
   } as unknown as KubeApi;
   const containerStatuses = [{ name: "quoin", state: { running: {} } }];
   const pod = { metadata: { name: "a" }, status: { phase: "Running", containerStatuses } } as Pod;
-  const { problem, report } = await observeStandby([pod], { api, signal: AbortSignal.any([]) });
+  const { problem, report, problemReason } = await observeStandby([pod], {
+    api,
+    signal: AbortSignal.any([]),
+  });
+  assert.equal(problemReason, "OtherHistory");
   assert.doesNotMatch(report?.problem ?? "--none", /--/);
   return explain("it is wrong", ...jobLines(problem ?? assert.fail()));
 }

@@ -109,8 +109,8 @@ test("the plugin leaves a schedule's command to copy, and shows a pod's escape c
   const schedule = { ...observed.schedule, status: planSchedule(observed).status };
   const view = { cluster: records.cluster(), schedules: [schedule], backups: [], restores: [] };
   const shown = describeCluster(view, records.nowMs);
-  assert.match(shown, /nightly: NeverBackedUp: /);
-  assert.match(shown, /--from=cronjob\/nightly-backup \S+ \+%s\)\n +Runbook: /);
+  assert.match(shown, /NeverBackedUp in schedule nightly: /);
+  assert.match(shown, /--from=cronjob\/nightly-backup \S+ \+%s\)\n +what to do /);
   assert.match(shown, /it said \\x1b\[2J/);
 });
 

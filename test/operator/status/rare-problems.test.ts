@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Observed, ObservedMember } from "../../../src/operator/cluster/observe/types.ts";
-import { describeProblems } from "../../../src/plugin/status/problems.ts";
+import { describeProblems, problemsOf } from "../../../src/plugin/status/problems.ts";
 import { run } from "../story.ts";
 import { World } from "../world.ts";
 
@@ -20,7 +20,7 @@ function shownWith(world: World, change: Change): string {
   const observe = world.observe.bind(world);
   world.observe = () => change(observe());
   run(world);
-  return describeProblems(world.cluster);
+  return describeProblems(problemsOf(world.cluster, []));
 }
 
 const ofMembers =

@@ -177,7 +177,7 @@ test("status and plan show a pair's next step and its way back", async () => {
   const closed = await stoppedAt("Closed");
   assert.match(
     (await closed.quoin("status orders")).text,
-    /PAIR with dr.*back +set spec.pair.primary to shop/s,
+    /back +set spec.pair.primary to shop.*Pair +with dr/s,
   );
   assert.match(await ends(closed, "-n dr plan orders"), /after a handover, start/);
   assert.match(

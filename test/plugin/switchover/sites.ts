@@ -281,6 +281,11 @@ export class Sites {
     } as unknown as KubeApi;
   }
 
+  /** Lets time pass in which the operators do nothing. */
+  idle(ms: number): void {
+    this.#ms += ms;
+  }
+
   /** The user interrupts the command in its pause of number `lastPause`. */
   async quoin(line: string, lastPause = 100): Promise<Run> {
     const stop = new AbortController();

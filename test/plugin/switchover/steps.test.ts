@@ -46,7 +46,7 @@ test("without --apply it prints the checks and the fields, and changes nothing",
 test("it switches over and back, and tells when to move the clients", async () => {
   const sites = new Sites();
   const text = await succeeds(sites, `${forth} --apply`);
-  assert.match(text, /hand over.*CLIENTS[^\n]* dr\/orders.*Bootstrapping.*become a standby.*Done/s);
+  assert.match(text, /hand over.*CLIENTS[^\n]* dr\/orders.*archive of dr.*become a standby.*Done/s);
   assertFollows(sites.shop, sites.dr);
   await succeeds(sites, `${back} --apply`);
   assertFollows(sites.dr, sites.shop);
@@ -76,6 +76,28 @@ test("interrupted after any step, a second run ends the same switchover", async 
       assert.equal(new Set(JSON.stringify(sites.writes).match(/orders-\d+-\d+/g)).size, 1);
     }
   }
+});
+
+test("the passed checks and the operators' steps need --verbose", async () => {
+  const details = /^ {2}ok +standby|Bootstrapping/gm;
+  const brief = await succeeds(new Sites(), `${forth} --apply`);
+  assert.equal(brief.match(details), null);
+  assert.ok(brief.split("\n").length <= 12, brief);
+  const verbose = await succeeds(new Sites(), `${forth} --apply --verbose`);
+  assert.equal(verbose.match(details)?.length, 2, verbose);
+});
+
+test("a problem is printed once its stage has lasted", async () => {
+  const sites = new Sites();
+  const problem = { type: "Degraded", status: "True", reason: "SeedJobStuck", message: "no node" };
+  sites.onPause = () => {
+    sites.idle(1000);
+    sites.show(sites.dr, "Standby", problem);
+    sites.dr.setStatus({ observedGeneration: sites.dr.cluster.metadata.generation });
+    return true;
+  };
+  const { text } = await sites.quoin(`${forth} --apply --timeout=50s`);
+  assert.match(text, /^\+3\ds +dr\/orders: SeedJobStuck: no node/m);
 });
 
 test("a lost answer repeats no change", async () => {

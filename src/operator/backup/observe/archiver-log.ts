@@ -9,13 +9,13 @@ import {
   archiverStatusMessage,
   type Gap,
   parseWording,
+  reportedGapsMax,
 } from "../../../backup/index.ts";
 import { jsonFields } from "../../../lib/text/json-fields.ts";
 import { jobFact } from "../../types/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const gapsMax = 5;
 const textMax = 1_000;
 const wordMax = 64;
 
@@ -34,7 +34,7 @@ export function loggedStatus(lines: readonly string[]): ArchiverStatus | undefin
   const { firstRestorableTime, lastRestorableTime, completeTime } = logged;
   const { proofProblem, upkeepProblem, successor } = logged;
   const upkeep = parseWording(logged["upkeepFacts"]);
-  const validGaps = Array.isArray(gaps) ? gaps.slice(0, gapsMax).flatMap(gapOf) : [];
+  const validGaps = Array.isArray(gaps) ? gaps.slice(0, reportedGapsMax).flatMap(gapOf) : [];
   const status: Record<Exclude<keyof ArchiverStatus, "upkeepFacts">, unknown> = {
     state: textOf(state, wordMax),
     problem: textOf(problem, textMax),

@@ -5,10 +5,16 @@
  * Every write before `completeTime` can be restored. docs/concepts.md#the-archive defines base,
  * segment, history, gap and proof.
  */
-import type { ArchiverStatus, Gap, NewestEpoch } from "../../../backup/index.ts";
+import {
+  type ArchiverStatus,
+  type Gap,
+  isExpectedGap,
+  type NewestEpoch,
+} from "../../../backup/index.ts";
 import { timeText } from "../../runtime/index.ts";
 import {
   type ArchiveStatus,
+  dataOriginOf,
   type EtcdBackupSchedule,
   type EtcdCluster,
   isHandedOver,
@@ -29,6 +35,7 @@ export function archiveStatus(observed: ObservedSchedule): ArchiveStatus | undef
   let known = lastKnown(observed);
   known = withSuccessor(known, observed);
   known = withEpoch(known, observed);
+  known = withoutOldWarning(known, observed);
   known = withOutOfMemory(known, observed);
   if (known === undefined || known.completeTime === undefined) return known;
   if (takesNoWrites(observed.cluster)) return known;
@@ -80,6 +87,25 @@ export function reportedEpoch(
   if (lost === undefined) return logged;
   const { storing: _, ...kept } = lost;
   return kept;
+}
+
+/** The time that an archiver gets for the first base after a restore. */
+const firstBaseMs = 5 * 60_000;
+
+/**
+ * A restore in place often ends the problem that the archiver has warned of, and the warning may
+ * advise that very restore. So it is left out until the archive has the new data. After
+ * `firstBaseMs` it counts again, because the same text would say why no base is stored.
+ */
+function withoutOldWarning(
+  known: ArchiveStatus | undefined,
+  { cluster, nowMs }: ObservedSchedule,
+): ArchiveStatus | undefined {
+  const replacedMs = msOf(cluster && dataOriginOf(cluster)?.time);
+  const isRecent = Math.abs(nowMs - replacedMs) < firstBaseMs;
+  if (!known?.hasRestoreProblem || !isRecent || msOf(known.completeTime) > replacedMs) return known;
+  const { upkeepProblem: _, ...rest } = known;
+  return rest;
 }
 
 /**
@@ -140,6 +166,7 @@ const msOf = (time = ""): number => Date.parse(time);
 const causes: Readonly<Record<Gap["cause"], string>> = {
   FellBehind: "the members no longer had the log",
   Replaced: "the cluster handed over, or a restore or a recovery replaced the cluster's data",
+  EncryptionChanged: "encryption was switched on or off",
   Missing: "a segment or a base is not in the storage",
 };
 
@@ -151,7 +178,11 @@ export function archiveNotices(now: ArchiveStatus = {}, old: ArchiveStatus = {})
     .map(({ from, to, cause }): BackupNotice => {
       const why = Object.hasOwn(causes, cause) ? causes[cause] : cause;
       const message = `the time from ${from} to ${to} cannot be restored: ${why}`;
-      return { type: cause === "Replaced" ? "Normal" : "Warning", reason: "ArchiveGap", message };
+      return {
+        type: isExpectedGap({ cause }) ? "Normal" : "Warning",
+        reason: "ArchiveGap",
+        message,
+      };
     });
   if (proofProblem === undefined || proofProblem === old.proofProblem) return notice;
   const message = `the archive's proof has failed: ${proofProblem}`;

@@ -6,6 +6,7 @@ import {
   type BackupErrorCode,
   type JobText,
   type Span,
+  type StandbyReason,
   spansOf,
   wordingOf,
 } from "../../../backup/index.ts";
@@ -92,4 +93,21 @@ export function failureMessage(report: {
     ? summaries[reason as BackupErrorCode]
     : "the Job has failed";
   return withLines(summary, ...jobLines(text));
+}
+
+const standbySummaries: Readonly<Record<StandbyReason, string>> = {
+  InvalidRequest: "the standby cannot read what it is asked to do",
+  DataDiffers: "the standby's data has differed from its source's",
+  OtherHistory: "another cluster archives under the name of the standby's source",
+  SourceReplaced: "another cluster has taken over from the standby's source",
+  CannotTakeOver: "the standby could not take over from its source",
+  TooSlow: "the standby replays too slowly for a handover",
+  NoArchive: "the standby finds no archive of its source",
+};
+
+/** The first line for a standby's problem. Undefined for a reason that this operator does not know. */
+export function standbySummary(reason = ""): string | undefined {
+  if (Object.hasOwn(standbySummaries, reason)) return standbySummaries[reason as StandbyReason];
+  if (!Object.hasOwn(summaries, reason)) return undefined;
+  return `the standby cannot go on, because ${summaries[reason as BackupErrorCode]}`;
 }

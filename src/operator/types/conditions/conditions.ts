@@ -23,7 +23,7 @@ interface StoredCondition<Type extends string = string, Name = string>
 /** The condition types for which reasons.ts lists reasons. */
 type ConditionPlace<Owner extends ReasonOwner> = Exclude<
   ReasonPlace<Owner>,
-  "Event" | "status.auth"
+  "Event" | "status.auth" | "kubectl quoin status"
 >;
 
 /** One of a resource's conditions, with the reasons that reasons.ts lists for its type. */

@@ -2,7 +2,14 @@
 
 import type { Problem, ProblemReason } from "./conditions.ts";
 import { render } from "./message.ts";
-import { type Reason, type ReasonRow, reasons, type Severity, severities } from "./reasons.ts";
+import {
+  type Reason,
+  type ReasonRow,
+  reasons,
+  type Severity,
+  severities,
+  severityOf,
+} from "./reasons.ts";
 
 type ListedReason =
   | ProblemReason
@@ -41,7 +48,7 @@ export function ranked(findings: readonly (FoundProblem | undefined)[]): Cluster
   return findings
     .flatMap((it) => it ?? [])
     .map((problem) => {
-      const { reason, message, severity = rowOf(problem).severity ?? "Error" } = problem;
+      const { reason, message, severity = severityOf("cluster", reason) } = problem;
       return { reason, severity, message: render(message) };
     })
     .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))

@@ -302,8 +302,8 @@ export interface ImageSpec {
   /** Image name without tag or digest. The default comes from the operator's --server-image. */
   readonly repository?: string;
   /**
-   * Takes precedence over spec.version. The default is spec.version, or else the tag of the
-   * operator's --server-image.
+   * Takes precedence over spec.version. If they name different versions, the cluster warns with
+   * VersionConflict. The default is spec.version, or else the tag of the operator's --server-image.
    */
   readonly tag?: string;
   /** Takes precedence over the tag. */

@@ -70,7 +70,7 @@ export function earlierDataProblem(facts: Facts): FoundProblem | undefined {
   if (head === undefined || isClosed(facts.cluster) || competingEpoch(facts) !== undefined)
     return undefined;
   const { time, data } = firstStartOf(facts) ?? {};
-  const command = ["restore", ...restoreFlags(facts.cluster, head.folder, head)];
+  const command = ["restore", ...restoreFlags(facts.cluster, head.folder, head), "--wait"];
   const loses = `all writes since the ${data ? "" : "empty "}start`;
   const restore = commandRemedy(sideOf(facts.cluster), command, loses);
   const first = restorePrerequisite(facts);

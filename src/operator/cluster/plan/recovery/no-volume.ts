@@ -101,7 +101,7 @@ function restoreAdvice(facts: Facts): Advice {
   const schedule = ofPair ?? schedules.toSorted((a, b) => newestMs(b) - newestMs(a))[0];
   if (schedule === undefined)
     return advise`To serve again, ${repairRemedy("FindBackup", "restore a backup with an EtcdRestore", unsavedWrites)}`;
-  const flags = [`--schedule=${schedule.metadata.name}`, "--in-place"];
+  const flags = [`--schedule=${schedule.metadata.name}`, "--in-place", "--wait"];
   const restore = commandRemedy(sideOf(facts.cluster), ["restore", ...flags], unsavedWrites);
   return advise`To restore the newest backup, ${restore}`;
 }

@@ -74,7 +74,7 @@ export const storedBeyond = (facts: Facts, disk: InspectedDisk): StoredState | u
 const restoreOf = ({ cluster }: Facts, { flag, revision }: StoredState): Remedy =>
   commandRemedy(
     sideOf(cluster),
-    ["restore", flag, "--in-place"],
+    ["restore", flag, "--in-place", "--wait"],
     `any writes after revision ${revision}`,
   );
 

@@ -16,6 +16,7 @@ import { imageVersion, serverImage } from "../../objects/index.ts";
 import type { ObservedMember } from "../../observe/types.ts";
 import { type Facts, stopPlan } from "../facts/facts.ts";
 import type { Plan } from "../types.ts";
+import { reportedVersions } from "./version.ts";
 
 /** Only a warning, because the cluster serves as specified, and its upgrade must not be held up. */
 export function oldImageProblem(facts: Facts): FoundProblem | undefined {
@@ -46,10 +47,8 @@ export function refuseTooOldImage(facts: Facts): Plan | undefined {
 }
 
 /** A tag need not be Quoin's version, so it counts only until a member runs the image. */
-function isImageTooOld({ members, templateDigest }: Facts, image: string): boolean {
-  const reported = members.flatMap(
-    ({ pod, probe }) => (pod?.digest === templateDigest && probe?.version) || [],
-  );
+function isImageTooOld(facts: Facts, image: string): boolean {
+  const reported = reportedVersions(facts);
   return (reported.length > 0 ? reported : [imageVersion(image)]).some(isTooOld);
 }
 
