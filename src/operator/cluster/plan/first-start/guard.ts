@@ -105,7 +105,10 @@ function decide(facts: Facts, start: Plan): Plan {
   const { site } = verdict;
   const state = mark && { revision: mark.revision, time: mark.time, mark };
   const data = uri === undefined ? undefined : { uri, ...state, ...(site && { site }) };
-  const read = findings.flatMap((it) => (it.state === "Read" ? it.folder.uri : []));
+  // Nobody was asked about the heads of a folder without a schedule, so it is not settled.
+  const read = findings.flatMap(({ state, folder }) =>
+    state === "Read" && folder.schedule !== undefined ? folder.uri : [],
+  );
   const firstStart = recordOf(facts, data, read);
   const message = siteWarning(firstStart);
   return {
