@@ -7,9 +7,7 @@ import { generateX25519Identity } from "age-encryption";
 import { advisedCommand, paste } from "../rig/advice.ts";
 import {
   Backups,
-  execute,
   kubectl,
-  kubectlQuoin,
   on,
   prepareNamespace,
   Restores,
@@ -105,7 +103,6 @@ async function assertPredicted(outcome: string, backupReady: "True" | "False"): 
   await orders.statusReaches(outcome, (it) => it.afterLoss?.outcome === outcome);
   const condition = `--for=condition=BackupReady=${backupReady}`;
   await orders.kubectl("wait", condition, "etcdbackupschedule/nightly", "--timeout=120s");
-  console.log(await execute([kubectlQuoin, "-n", namespace, "status", orders.name]).catch(String));
 }
 
 /** The cluster must wait without a member, until its user pastes the command for the newest state. */

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
+import type { JobReport } from "../../../src/backup/index.ts";
 import { conditionOf } from "../../../src/operator/types/index.ts";
 import { failure } from "../backup/records.ts";
 import { defaultImage, reconcile } from "../story.ts";
@@ -421,9 +422,19 @@ test("adopted volumes are not guarded", async () => {
 });
 
 test("a source that lacks its key offers the newest state, which a schedule can open", async () => {
-  const restore = { source: { location: at("old") } };
-  const world = new Site(restore, { old: [old], new: [newest] }).scheduled("new", { encryption });
-  world.lookUpReports.set("old", failure("KeyMissing"));
-  assert.equal(await world.outcome(), "RestoreSourceMissing");
-  assert.equal(await world.paste(/ patch /), "x 9");
+  // For an encrypted log, the lookup succeeds, and the operator sees that the key is missing.
+  const foundLog: JobReport = {
+    outcome: "Succeeded",
+    message: "Done.",
+    seconds: {},
+    manifest: { ...old, encryption: { recipients: ["age1a"] } },
+    point: { history: "h1", targetIndex: 9 },
+  };
+  for (const report of [failure("KeyMissing"), foundLog]) {
+    const restore = { source: { location: at("old") } };
+    const world = new Site(restore, { old: [old], new: [newest] }).scheduled("new", { encryption });
+    world.lookUpReports.set("old", report);
+    assert.equal(await world.outcome(), "RestoreSourceMissing");
+    assert.equal(await world.paste(/ patch /), "x 9");
+  }
 });

@@ -29,6 +29,7 @@ const onceFailed = [
   "1799117723617",
   "weeks/1799119118786",
   "1799120537123",
+  "plain/sites/1799537728712",
   "1798791193706",
   "1798791710714",
   "plain/rollbacks/restores/wipes/5",

@@ -80,7 +80,12 @@ export class Checks {
     if (owner.isHibernated) return;
     for (const spec of Object.values(owner.files.schedules)) {
       if (spec.suspend || secretsIn(spec).some((it) => !(it in owner.files.secrets))) continue;
-      served.owed.add(owner.storageAt(spec.destination));
+      const storage = owner.storageAt(spec.destination);
+      const last = this.storages.present.findLast(
+        (it) => it.storage === storage && it.kind === "backup",
+      );
+      // A backup without keys is refused beside an encrypted one.
+      if (spec.encryption || !last?.key.endsWith(".age")) served.owed.add(storage);
     }
   }
 
@@ -143,8 +148,10 @@ export class Checks {
     const { cluster, schedules } = owner.namespace;
     const { afterLoss } = cluster?.status ?? {};
     const conditions = schedules.map((it) => conditionOf(it, "BackupReady"));
-    const hasChoice = isPinned(cluster?.spec.bootstrap?.restore?.source ?? {});
     const obstacles = obstaclesOf(this, owner, loss);
+    const hasLeftover =
+      isPinned(cluster?.spec.bootstrap?.restore?.source ?? {}) ||
+      obstacles.some((it) => it.name === "another source");
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
     );
@@ -159,8 +166,9 @@ export class Checks {
         world.fail("sound files need no person", `the cluster waits with ${waits}`);
       // No status knows how the files will arrive, or whether its Kubernetes will still be there.
       if (laterWave === "schedules" || obstacles.some((it) => it.kind === "unforeseen")) return;
-      // The status cannot always tell that a key or a target happens to name the newest state.
-      const isLucky = hasChoice && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
+      // The status cannot always tell that a key, a target or a former destination happens to have
+      // the newest state, because nothing was written since.
+      const isLucky = hasLeftover && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
       const isTrue = outcome === afterLoss?.outcome || isLucky;
       if (!isTrue)
         world.fail(

@@ -145,8 +145,9 @@ export function mayHaveDiverged(scene: Scene, name: string, sinceMs: number): bo
     parent !== than &&
     (parent.id < than.id || isOlderFolder(parent, than));
   // A copied disk that has begun a line ends none, although its original may have stored nothing since.
+  // A rolled-back disk looks like such a copy if its site has changed too.
   const isForkedCopy = (life: Life, of: Life): boolean =>
-    life.isCopy &&
+    (life.isCopy || (life.birth === "rollback" && life.sites.union(of.sites).size > 1)) &&
     life.descent.includes(of) &&
     recordedLines(scene, life).some((it) => !recordedLines(scene, of).includes(it));
   const mayGoOnBeside = (a: Life, b: Life): boolean =>

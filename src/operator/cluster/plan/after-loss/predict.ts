@@ -66,12 +66,12 @@ function ofRestore(
   const isAhead = first && guarded && readable.indexOf(first) < readable.indexOf(guarded);
   if (guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded)))
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
+  const named = older(
+    "LeftoverSource",
+    "the data that bootstrap.restore.source names, without the later writes",
+  );
   if (first === undefined) {
-    if (readable.length > 0 || namesUnknownData(facts, restore))
-      return older(
-        "LeftoverSource",
-        "the data that bootstrap.restore.source names, without the later writes",
-      );
+    if (readable.length > 0 || namesUnknownData(facts, restore)) return named;
     // Volumes alone never justify an empty start.
     const canProveEmpty = restore.source.location !== undefined || hasBucket(facts);
     return withoutState(
@@ -83,6 +83,8 @@ function ofRestore(
   const refusalOf = (state: KnownState) =>
     unusable(facts, state, identityFor(facts, restore, state));
   const start = taken.find((it) => hasAllOf(it, first) && refusalOf(it) === undefined) ?? first;
+  // A schedule that is gone may have stored later states in that folder.
+  if (isPinned(restore) && start.schedule === undefined) return refusalOf(start) ?? named;
   const [newest = start] = knownStates(facts);
   const isNewest = hasAllOf(start, newest) || hasAllOf(first, newest);
   const earlier = older(

@@ -1,4 +1,5 @@
 /** Says which states of a cluster are known to outlast its namespace. Pure. */
+import { parseArtifactKey } from "../../../../backup/index.ts";
 import {
   dataOriginOf,
   type EtcdBackupSchedule,
@@ -67,7 +68,9 @@ function restoredStates({ cluster }: LossFacts): StoredStatus[] {
     return [];
   const chosen = history ? { history } : { key: location.key };
   const site = transition?.site;
-  return [{ folder: folderName(location, side), time, ...chosen, ...(site && { site }) }];
+  const encrypted = parseArtifactKey(location.key)?.isEncrypted;
+  const known = { ...(site && { site }), ...(encrypted && { encrypted }) };
+  return [{ folder: folderName(location, side), time, ...chosen, ...known }];
 }
 
 /** Whether a cluster that starts with `start` gives up nothing of `newest`. */

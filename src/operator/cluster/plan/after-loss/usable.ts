@@ -14,6 +14,8 @@ import type { LossFacts, Prediction } from "./types.ts";
 
 type KeyRef = BackupEncryption["identitySecretRef"];
 
+const noPrivateKey = "the manifests name no private key";
+
 /** A backup counts for a schedule only if its Job is made from the CronJob. */
 export function backUpNow({ metadata: { namespace, name }, status }: EtcdBackupSchedule): Remedy {
   const from = `--from=cronjob/${status?.cronJob ?? `${name}-backup`}`;
@@ -43,15 +45,20 @@ export function secondCluster(
 }
 
 /** `identity` has the private keys that the restore would get. */
-export const unusable = (
+export function unusable(
   facts: LossFacts,
   state: KnownState,
   identity: KeyRef,
-): Prediction | undefined =>
-  state.schedule &&
-  (unverified(state, state.schedule) ??
-    unopened(facts, state, state.schedule, identity) ??
-    ofOtherSite(facts, state, state.schedule));
+): Prediction | undefined {
+  const { schedule, encrypted } = state;
+  if (schedule === undefined)
+    return encrypted && identity === undefined ? waits("KeyMissing", noPrivateKey) : undefined;
+  return (
+    unverified(state, schedule) ??
+    unopened(facts, state, schedule, identity) ??
+    ofOtherSite(facts, state, schedule)
+  );
+}
 
 function unverified(state: KnownState, schedule: EtcdBackupSchedule): Prediction | undefined {
   if (state.problem !== "Unverified") return undefined;
@@ -92,11 +99,10 @@ function unopened(
 ): Prediction | undefined {
   if (state.encrypted !== true) return undefined;
   if (identity === undefined) {
-    const why = "the manifests name no private key";
-    if (schedule.spec.encryption !== undefined) return waits("PublicKeysOnly", why);
+    if (schedule.spec.encryption !== undefined) return waits("PublicKeysOnly", noPrivateKey);
     return waits(
       "KeyMissing",
-      why,
+      noPrivateKey,
       "The newest state is still encrypted",
       advise`To mend that, ${backUpNow(schedule)}`,
     );

@@ -9,7 +9,6 @@ import {
   editRemedy,
   hasReason,
   hasTarget,
-  type JobFailure,
   manualRemedy,
   type Remedy,
   withLines,
@@ -68,7 +67,7 @@ export function takeNewest(facts: Facts, heads: readonly FoundHead[]): Advice | 
  * The choice for a new cluster whose source cannot be restored. For example, retention has deleted
  * the backup whose key stayed in Git.
  */
-export function insteadOfSource(facts: Facts, failure?: JobFailure): Advice | undefined {
+export function insteadOfSource(facts: Facts, failure?: NoBackup["failure"]): Advice | undefined {
   if (!isBeforeStart(facts) || readsAllSchedules(facts)) return undefined;
   const heads = headsOf(findingsOf(facts)).filter((it) => it.folder.schedule !== undefined);
   // A missing key is no obstacle only for another folder whose schedule has a private key.
