@@ -18,7 +18,7 @@ const sharedWords: Record<string, readonly string[]> = {
   "server/cluster/forward-promote.ts": ["in sync"],
   "server/peer-routes.ts": ["etcdserver: "],
   // The words of Go's pflag, which Quoin's programs must print as etcd's do.
-  "operator/cluster/observe/workloads/reduce.ts": ["unknown flag: "],
+  "operator/cluster/observe/workloads/jobs.ts": ["unknown flag: "],
   // The line by which `quoin past` names its port. It is a protocol between releases.
   "plugin/undo/past-job.ts": ["serving the past on port"],
   // The labels of PEM.
@@ -59,7 +59,10 @@ const readersOfOthers: Record<string, readonly string[]> = {
   "Node and the C library": ["cli/exit.ts", "lib/caught.ts", "lib/old-library.ts"],
   OpenSSL: ["lib/network/connection-failure.ts", "trust/accept.ts"],
   RocksDB: ["assembly/disk/data-folder.ts", "storage/backend/damage.ts"],
-  "pflag's refusal of a flag": ["operator/cluster/observe/workloads/reduce.ts"],
+  "pflag's refusal of a flag": ["operator/cluster/observe/workloads/jobs.ts"],
+  "a termination message that the kubelet has cut": [
+    "operator/cluster/observe/workloads/reports.ts",
+  ],
   "the library of age": ["backup/encryption/keyring.ts"],
   "the protocol of etcd and gRPC": ["commands/undo/writer.ts", "server/peer-routes.ts"],
   "an escape or a path, and no word": [

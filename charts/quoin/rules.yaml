@@ -55,7 +55,7 @@
   resources: [pods] # an annotation on its pod promotes a standby, and a label serves spec.serviceAliases
   verbs: [get, list, watch, patch, delete]
 - apiGroups: [""]
-  resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
+  resources: [pods/log] # a Job's log has its progress, a standby's state, and the whole of a report that Kubernetes has cut
   verbs: [get]
 - apiGroups: [""]
   resources: [pods/resize] # without this right, members restart for a larger memory request

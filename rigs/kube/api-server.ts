@@ -65,6 +65,8 @@ export interface ApiServer extends AsyncDisposable {
   /** A client with this bearer token. An older operator needs its own class. */
   api(token: string, Api?: typeof KubeApi): KubeApi;
   kubeconfig(token: string): string;
+  /** Runs further controllers of Kubernetes, such as "cronjob-controller", until the server's end. */
+  addControllers(...names: string[]): void;
   /** Stops the API server (not its etcd) and starts it again on the same port. */
   stop(): Promise<void>;
   start(): Promise<void>;
@@ -147,6 +149,13 @@ export async function startApiServer(
     store,
     api,
     kubeconfig,
+    addControllers: (...names) =>
+      void run("kube-controller-manager", [
+        `--kubeconfig=${kubeconfig(admin)}`,
+        `--controllers=${names.join(",")}`,
+        "--leader-elect=false",
+        "--secure-port=0",
+      ]),
     start,
     stop: () => end(server),
     async [Symbol.asyncDispose]() {

@@ -135,17 +135,20 @@ class Session {
   /** Returns the exit code. `listing` is printed in place of the report. */
   finish(report: JobReport, listing?: string, hint?: string): number {
     const whole = { ...report, ...warningField([reportedWarning(report), ...this.#warnings]) };
+    const withFacts = encodeWithFacts(whole);
+    // Kubernetes may cut the termination log. The operator then reads the same text from stdout.
+    const isOfJob = isInPod(this.#env) && this.#env["TERMINATION_LOG"] === undefined;
     let code = exitCodeOf(report);
     try {
       if (this.#terminal) this.#terminal.result(report, listing, hint);
-      else processOutput.text(listing ?? `${encodeReport(whole)}\n`);
+      else processOutput.text(listing ?? `${isOfJob ? withFacts : encodeReport(whole)}\n`);
     } catch (error) {
       // Only the output is lost. The report stays true, and the operator reads the termination log.
       if (!(error instanceof CommandError)) throw error;
       processOutput.error(`Error: ${error.message}\n`);
       code ||= error.code;
     }
-    writeTermination(encodeWithFacts(whole), this.#env, this.logger);
+    writeTermination(withFacts, this.#env, this.logger);
     return code;
   }
 

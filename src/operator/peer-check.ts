@@ -62,8 +62,10 @@ async function run({ args, flags, out }: Invocation): Promise<number> {
     message: faults.join("; ").slice(0, 700) || "every peer answers",
     seconds: {},
   };
-  out.text(`${report.message}\n`);
-  if (file !== "") writeFileSync(file, JSON.stringify(report));
+  const json = JSON.stringify(report);
+  // The operator reads the report from the log if Kubernetes has cut the file.
+  out.text(`${file === "" ? report.message : json}\n`);
+  if (file !== "") writeFileSync(file, json);
   return Number(faults.length > 0);
 }
 

@@ -14,7 +14,6 @@ import {
   authoritySecretName,
   clientSecretName,
   hasAllFields,
-  hasCondition,
   hasTls,
   labelComponent,
   labelMember,
@@ -30,6 +29,7 @@ import {
 } from "../cluster/objects/index.ts";
 import {
   defaultEndpoint,
+  jobEnd,
   type ObserveContext,
   observeUser,
   textOf,
@@ -392,9 +392,8 @@ async function findBackups(cluster: EtcdCluster, context: AuthContext): Promise<
       ({ env = [], args = [] }) =>
         env.some((it) => it.name === "BACKUP_USER") || args.some((it) => it.startsWith("--cert=")),
     );
-  const isRunning = (job: Job) => !hasCondition(job, "Complete") && !hasCondition(job, "Failed");
   return [
     ...cronJobs.items.filter((it) => isAnonymous(it.spec?.jobTemplate.spec)),
-    ...jobs.items.filter((it) => isRunning(it) && isAnonymous(it.spec)),
+    ...jobs.items.filter((it) => jobEnd(it) === undefined && isAnonymous(it.spec)),
   ].map(({ kind, metadata }) => `${kind} ${metadata.name}`);
 }

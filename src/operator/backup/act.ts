@@ -44,7 +44,7 @@ export async function act(
       return;
     }
     case "delete": {
-      const propagation = step.target === "Job" ? "Foreground" : "Background";
+      const propagation = step.target === "Job" && !step.inBackground ? "Foreground" : "Background";
       const options = { uid: step.uid, propagation, signal } as const;
       await orUndefined(api.delete(resourceOf(step.target), namespace, step.name, options));
       return;

@@ -5,10 +5,12 @@ import { test } from "node:test";
 import { warningField } from "../../../src/backup/report.ts";
 import { option, say } from "../../../src/backup/wording.ts";
 import { quoinVersion } from "../../../src/lib/version.ts";
-import { type ObservedBackup, reduceJob } from "../../../src/operator/backup/observe/observe.ts";
+import { buildSaveJob } from "../../../src/operator/backup/objects/jobs.ts";
+import type { ObservedBackup } from "../../../src/operator/backup/observe/observe.ts";
+import { reduceJob } from "../../../src/operator/cluster/observe/workloads/jobs.ts";
 import { type Job, type Pod, render } from "../../../src/operator/types/index.ts";
 import { planBackup } from "../status/checked-plans.ts";
-import { ago, backup, cluster, failure, job, manifest, nowMs, success } from "./records.ts";
+import { ago, backup, cluster, failure, image, job, manifest, nowMs, success } from "./records.ts";
 
 const observed = (change: Partial<ObservedBackup> = {}): ObservedBackup => ({
   backup: backup(),
@@ -50,7 +52,7 @@ test("planBackup() reports the Job's state while it runs", () => {
   const again = plan({ job: job({ report: failure("ClusterUnreachable") }) });
   assert.equal(again.status.reason, "AttemptFailed");
   assert.match(again.status.message ?? "", /ClusterUnreachable: it was/);
-  assert.equal(told({ job: job({ controller: "other" }) }), "Pending NameConflict");
+  assert.equal(told({ job: job({ controlled: false }) }), "Pending NameConflict");
 });
 
 test("planBackup() accepts a success only with this backup's manifest", () => {
@@ -203,19 +205,23 @@ const pod = (made: string, message: string, exitCode = 1, reason = "Error"): Pod
   }) as unknown as Pod;
 
 test("reduceJob() prefers a success of any attempt, else the last report, and ignores other messages", () => {
-  const object = { metadata: { name: "one" }, status: {} } as unknown as Job;
+  const object = buildSaveJob(backup(), cluster(), image);
   const bad = pod(ago(3), JSON.stringify(failure("ClusterUnreachable")));
   const good = pod(ago(2), JSON.stringify(success()), 0, "Completed");
   const killed = pod(ago(1), "", 137, "OOMKilled");
-  assert.equal(reduceJob(object, [bad, good, killed], nowMs).report?.outcome, "Succeeded");
-  assert.equal(reduceJob(object, [killed, bad], nowMs).report?.reason, "ClusterUnreachable");
-  const silent = reduceJob(object, [killed], nowMs);
+  assert.equal(reduceJob(object, [bad, good, killed], "", nowMs).report?.outcome, "Succeeded");
+  assert.equal(reduceJob(object, [killed, bad], "", nowMs).report?.reason, "ClusterUnreachable");
+  const silent = reduceJob(object, [killed], "", nowMs);
   assert.equal(silent.report, undefined);
   assert.equal(silent.exitMessage, "OOMKilled");
-  assert.equal(reduceJob(object, [bad], nowMs).state, "running");
+  assert.equal(reduceJob(object, [bad], "", nowMs).state, "running");
   const final = pod(ago(1), JSON.stringify(failure("AccessDenied")), 3);
-  assert.equal(reduceJob(object, [final], nowMs).state, "failed", "no other attempt will be made");
-  const other = reduceJob(object, [pod(ago(1), '{"hello": 1}')], nowMs);
+  assert.equal(
+    reduceJob(object, [final], "", nowMs).state,
+    "failed",
+    "no other attempt will be made",
+  );
+  const other = reduceJob(object, [pod(ago(1), '{"hello": 1}')], "", nowMs);
   assert.equal(other.report, undefined);
   assert.match(other.exitMessage ?? "", /exit code 1: \{"hello": 1\}/);
 });

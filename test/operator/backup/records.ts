@@ -68,7 +68,7 @@ export const schedule = (
 export const job = (change: Partial<BackupJob> = {}): BackupJob => ({
   name: "one",
   uid: "j-uid",
-  controller: "b-uid",
+  controlled: true,
   state: "running",
   deleting: false,
   startTime: ago(1),

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildSaveJob } from "../../../src/operator/backup/objects/jobs.ts";
-import { reduceJob as digestBackup } from "../../../src/operator/backup/observe/observe.ts";
 import {
   buildInspectJob,
   buildSeedJob,
@@ -11,8 +10,9 @@ import {
   templateDigest,
 } from "../../../src/operator/cluster/objects/index.ts";
 import { observeInspections } from "../../../src/operator/cluster/observe/recovery/inspection.ts";
+import { reduceJob } from "../../../src/operator/cluster/observe/workloads/jobs.ts";
 import { withMountWarnings } from "../../../src/operator/cluster/observe/workloads/mounts.ts";
-import { reduceJob, reducePod } from "../../../src/operator/cluster/observe/workloads/reduce.ts";
+import { reducePod } from "../../../src/operator/cluster/observe/workloads/reduce.ts";
 import type { EtcdBackup, EtcdCluster, Job, Pod } from "../../../src/operator/types/index.ts";
 import { success as successReport } from "../backup/records.ts";
 
@@ -27,7 +27,8 @@ function pod(state: object, proxy: object = { running: {} }, labels = {}): Pod {
     { ...ready, name: "quoin", state },
   ];
   const conditions = [{ type: "PodScheduled", status: "True", lastTransitionTime: ago(60) }];
-  const metadata = { name: "p", creationTimestamp: ago(60), labels };
+  const ownerReferences = [{ uid: "j1", controller: true }];
+  const metadata = { name: "p", creationTimestamp: ago(60), labels, ownerReferences };
   return { metadata, status: { containerStatuses, conditions } } as unknown as Pod;
 }
 
@@ -47,7 +48,6 @@ test("a member is judged by its own container", () => {
 
 test("a Job's report is read from Quoin's container", () => {
   const success = JSON.stringify(successReport());
-  assert.equal(digestBackup(job(), [pod(done(success))], nowMs).report?.outcome, "Succeeded");
   assert.equal(reduceJob(job(), [pod(done(success))], "", nowMs).report?.outcome, "Succeeded");
   const labels = { "quoin.dev/component": "inspect-job", "quoin.dev/member": "x" };
   const found = JSON.stringify({ lastLogIndex: 9 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { playJobSeed } from "./job-sweep.ts";
 import { playSeed } from "./sweep.ts";
 
 /** Each has broken a rule before. */
@@ -21,5 +22,23 @@ test("the operator costs no member and no zone, is Ready only with writes, and e
     "driver",
     "kubelet",
     "scheduler",
+  ]);
+});
+
+/** Together they meet every kind of story. */
+const jobSeeds = [1, 3, 4, 5, 8, 11, 12, 16];
+
+test("Jobs outlast dead nodes, evictions and injected containers", async () => {
+  const met = new Set<string>();
+  for (const seed of jobSeeds) for (const kind of await playJobSeed(seed)) met.add(kind);
+  assert.deepEqual([...met].sort(), [
+    "backup-copy-job bucket",
+    "backup-job bucket",
+    "backup-job exclusive",
+    "backup-job shared",
+    "backup-verify-job bucket",
+    "cut reports",
+    "standby",
+    "whole reports",
   ]);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { observeInspections } from "../../../src/operator/cluster/observe/recovery/inspection.ts";
-import type { Job, Pod } from "../../../src/operator/types/index.ts";
+import { controllerRef, type Job, type Pod } from "../../../src/operator/types/index.ts";
 
 const labels = { "quoin.dev/member": "a-x", "quoin.dev/component": "inspect-job" };
 
@@ -16,7 +16,8 @@ function job(condition?: string): Job {
 function pod(message: string | undefined): Pod {
   const terminated = { exitCode: 0, ...(message === undefined ? {} : { message }) };
   const containerStatuses = [{ name: "quoin", state: { terminated } }] as never;
-  const metadata = { name: "a-x-inspect-1", uid: "p1", labels };
+  const ownerReferences = [controllerRef(job())];
+  const metadata = { name: "a-x-inspect-1", uid: "p1", labels, ownerReferences };
   return { apiVersion: "v1", kind: "Pod", metadata, status: { containerStatuses } };
 }
 

@@ -143,6 +143,7 @@ metadata:
       blockOwnerDeletion: true
 spec:
   backoffLimit: 6
+  podReplacementPolicy: Failed
   template:
     metadata:
       labels:

@@ -134,6 +134,7 @@ metadata:
       blockOwnerDeletion: true
 spec:
   backoffLimit: 6
+  podReplacementPolicy: Failed
   template:
     metadata:
       labels:

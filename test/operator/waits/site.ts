@@ -33,7 +33,8 @@ const memberOf = (pod: Pod): string => pod.metadata.labels?.[labelMember] ?? "";
 
 export class Site implements AsyncDisposable {
   readonly clock = new ManualClock();
-  readonly api = new MemoryApi(this.clock);
+  readonly api: MemoryApi = new MemoryApi(this.clock);
+  random = createRandom();
   readonly etcd = new FakeEtcd();
   /** While this is false, new pods are unschedulable. */
   hasRoom = true;
@@ -52,7 +53,7 @@ export class Site implements AsyncDisposable {
       etcd: this.etcd,
       auth: auth as AuthAdmin,
       clock: this.clock,
-      random: createRandom(),
+      random: this.random,
       logger: createLogger({ level: "warn", write: (line) => this.warnings.push(line) }),
       endpointOf: (pod) =>
         pod.status?.phase === "Running" ? `http://${memberOf(pod)}` : undefined,
@@ -84,7 +85,7 @@ export class Site implements AsyncDisposable {
       this.clock.advance(1_000);
       // Each worker takes one key in a turn of the event loop.
       for (let turn = 0; turn < 20; turn++) await setImmediate();
-      for (const owner of this.api.all<Job>(resources.jobs)) this.#runPod(owner);
+      this.runJobs();
       for (const owner of this.api.all<StatefulSet>(resources.statefulSets)) this.#runPod(owner);
     }
     return ((this.api.requests - requests) * 60) / seconds;
@@ -104,6 +105,10 @@ export class Site implements AsyncDisposable {
       this.etcd.stop(memberOf(pod));
       this.api.remove(pod);
     }
+  }
+
+  protected runJobs(): void {
+    for (const owner of this.api.all<Job>(resources.jobs)) this.#runPod(owner);
   }
 
   #runPod(owner: Job | StatefulSet): void {

@@ -42,6 +42,13 @@ test("a command that prints once fails on a full disk with one line", async () =
   }
 });
 
+test("a Job prints its report with the facts, in case Kubernetes cuts the termination log", async () => {
+  const restore =
+    "quoin backup restore . --data-dir=new --cluster=a/b --name=a --target-revision=5";
+  const { stdout } = await site.run(`env KUBERNETES_SERVICE_HOST=127.0.0.1 ${restore}`, 3);
+  assert.ok(JSON.parse(stdout).facts.length > 0);
+});
+
 test("a backup whose report cannot be printed fails, and its termination log tells the truth", async () => {
   const line = "env TERMINATION_LOG=ended quoin backup save backups -o text >/dev/full";
   assert.equal((await site.run(line, 1)).stderr, oneLine);

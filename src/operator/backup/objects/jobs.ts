@@ -52,7 +52,7 @@ import {
 
 const hourSeconds = 3600;
 /** The exit code of `quoin backup` for a failure that a retry cannot fix. */
-export const permanentFailureCode = 3;
+const permanentFailureCode = 3;
 
 /** The number of attempts after the first. Each has its own pod, so that its report can be read. */
 const retries = 2;
@@ -310,7 +310,8 @@ export function jobSpec(
     backoffLimit: retries,
     podFailurePolicy: {
       rules: [
-        // A drained or dead node does not count as a failed attempt.
+        // A drain does not count as a failed attempt. With any failure policy, Kubernetes starts the
+        // next attempt only after the last pod has ended, so on a dead node only the deadline ends the Job.
         { action: "Ignore", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
         {
           action: "FailJob",

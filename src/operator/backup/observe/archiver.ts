@@ -10,7 +10,7 @@ import {
   selectorText,
 } from "../../cluster/objects/index.ts";
 import { readJobLog, readSecretVersions } from "../../cluster/observe/index.ts";
-import { withMountWarnings } from "../../cluster/observe/workloads/mounts.ts";
+import { completePods } from "../../cluster/observe/workloads/mounts.ts";
 import { stuckReason } from "../../cluster/observe/workloads/reduce.ts";
 import { type KubeApi, KubeError, type KubeReader, orUndefined } from "../../runtime/index.ts";
 import {
@@ -146,7 +146,7 @@ async function observePod(
     .filter((it) => it.metadata.deletionTimestamp === undefined && it.status?.phase !== "Failed")
     .sort((a, b) => createdAt(a).localeCompare(createdAt(b)))
     .slice(-1);
-  const [pod] = await withMountWarnings(newest, nowMs, { api: live, signal });
+  const [pod] = await completePods(newest, nowMs, { api: live, signal });
   if (pod === undefined) return undefined;
   const { state, lastState } = ownContainer(pod) ?? {};
   const end = state?.terminated ?? lastState?.terminated;

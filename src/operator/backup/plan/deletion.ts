@@ -28,7 +28,7 @@ export function planDeletion(observed: ObservedBackup, hasFinalizer: boolean): B
   const sinceMs = observed.nowMs - Date.parse(metadata.deletionTimestamp ?? "");
   const isLate = sinceMs > waitMsMax;
   const { job, deleteJob } = observed;
-  if (job?.state === "running" && job.controller === metadata.uid && !isLate) {
+  if (job?.state === "running" && job.controlled && !job.stranded && !isLate) {
     const wait = { status, requeueMs: 2_000 };
     if (job.deleting) return wait;
     return { ...wait, step: { kind: "delete", target: "Job", name: job.name, uid: job.uid } };
@@ -60,11 +60,12 @@ export function planDeletion(observed: ObservedBackup, hasFinalizer: boolean): B
     const { report, stuck, exitMessage } = deleteJob ?? {};
     const usedBy = observed.inUse?.find(({ uri }) => uri === artifact.uri)?.by;
     const usedByText = usedBy && `${usedBy} is using it`;
-    return release(
-      artifactLeft(report?.message ?? stuck ?? exitMessage ?? usedByText ?? "no answer in time"),
-    );
+    const stranded = observed.holder ?? deleteJob?.stranded;
+    const nodeText = stranded && `node ${stranded.node} does not end pod ${stranded.name}`;
+    const why = report?.message ?? stuck ?? exitMessage ?? usedByText ?? nodeText;
+    return release(artifactLeft(why ?? "no answer in time"));
   }
-  if (deleteJob !== undefined) return { status, requeueMs: 5_000 };
+  if (deleteJob !== undefined || observed.holder !== undefined) return { status, requeueMs: 5_000 };
   // Wait for the restore that uses the artifact. If the time runs out, the artifact stays.
   if (observed.inUse?.some(({ uri }) => uri === artifact.uri)) return { status, requeueMs: 5_000 };
   const object = buildDeleteJob(

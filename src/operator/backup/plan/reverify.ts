@@ -100,7 +100,7 @@ function verdict(
     return ["BackupDamaged", message];
   }
   if (refusal !== undefined) return ["CheckRefused", refusal];
-  const last = verifyJobs.find((job) => job.state !== "running" || job.stuck !== undefined);
+  const last = verifyJobs.find((job) => job.state !== "running" || job.stuck || job.stranded);
   if (last !== undefined && last.state !== "complete") return ["CheckFailed", failureText(last)];
   if (check === undefined) return ["NotCheckedYet", "no check has ended yet"];
   return [

@@ -32,6 +32,8 @@ export type Step =
       readonly target: "Job" | "CronJob" | "Deployment" | "EtcdBackup";
       readonly name: string;
       readonly uid: string;
+      /** A Job goes at once, and does not wait for its pods. */
+      readonly inBackground?: true;
     }
   /** Adds or removes the EtcdBackup's finalizer. `hasFinalizer` is the wanted state. */
   | { readonly kind: "hold"; readonly hasFinalizer: boolean }

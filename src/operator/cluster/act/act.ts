@@ -122,7 +122,7 @@ export async function act(
     }
     case "delete": {
       const { uid, resourceVersion } = step;
-      // Delete a Job's pods first, so that they never share the volume with the next Job.
+      // Delete a Job's pods first, so that they do not run beside the next Job.
       const propagation = step.target === "Job" && !step.inBackground ? "Foreground" : "Background";
       const options = { uid, resourceVersion, propagation, signal } as const;
       await orUndefined(context.api.delete(resourceOf(step.target), namespace, step.name, options));

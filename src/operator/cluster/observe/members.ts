@@ -15,14 +15,8 @@ import { isInspection, observeInspections } from "./recovery/inspection.ts";
 import type { ListedMember, ObservedIncarnation, ObservedMember, Probe } from "./types.ts";
 import { observeEdits } from "./workloads/edits.ts";
 import type { Objects } from "./workloads/incarnations.ts";
-import {
-  isMemberPod,
-  memberOf,
-  reduceJob,
-  reducePod,
-  reduceSet,
-  reduceVolume,
-} from "./workloads/reduce.ts";
+import { podsOfJob, reduceJob } from "./workloads/jobs.ts";
+import { isMemberPod, memberOf, reducePod, reduceSet, reduceVolume } from "./workloads/reduce.ts";
 
 /**
  * `oldList` is the member list that an import's old members returned. It is used if none of the
@@ -134,10 +128,6 @@ function joinMembers(
   const volumes = byMember(objects.volumes);
   const sets = byMember(objects.sets);
   const pods = byMember(objects.pods.filter(isMemberPod));
-  const jobPods = Map.groupBy(
-    objects.pods.filter((it) => !isMemberPod(it) && !isInspection(it)),
-    memberOf,
-  );
   const jobs = byMember(objects.jobs.filter((it) => !isInspection(it)));
   const inspections = observeInspections(objects, uid, nowMs);
   const peers = peersByMember(cluster, live);
@@ -162,7 +152,7 @@ function joinMembers(
       ...(job
         ? {
             job: {
-              ...reduceJob(job, jobPods.get(name) ?? [], uid, nowMs),
+              ...reduceJob(job, podsOfJob(job, objects.pods), uid, nowMs),
               orphan: isOrphanOf(job, cluster),
             },
           }

@@ -24,6 +24,7 @@ import type {
   NetworkPolicy,
   PastRestore,
   Service,
+  StrandedPod,
   Transition,
   WorkProgress,
 } from "../../types/index.ts";
@@ -189,6 +190,17 @@ export interface ObservedJob {
   readonly controlled: boolean;
   readonly orphan?: boolean;
   readonly deleting: boolean;
+  /** RFC 3339. */
+  readonly startTime?: string;
+  readonly endTime?: string;
+  /** Kubernetes' reason of a failure, such as DeadlineExceeded. */
+  readonly failure?: string;
+  readonly stranded?: StrandedPod;
+  /** It is being deleted in the foreground, and one of its pods does not go away. */
+  readonly isDeletionStuck?: true;
+  /** It has no pod that works, and one was evicted or has failed after running for a while. */
+  readonly hasLostPod?: true;
+  /** Why its newest pod does not run. */
   readonly stuck?: string;
   /** It is stuck because the scheduler finds no node for its pod. */
   readonly unschedulable?: true;
@@ -200,8 +212,18 @@ export interface ObservedJob {
   readonly source?: string;
   /** Of a standby's or a handover's Job: its Secrets, as they were when it was created. */
   readonly secretVersions?: SecretVersions | undefined;
-  /** The newest report from any of its pods. */
+  /** A success if any run has reported one, and otherwise the last report. */
   readonly report?: JobReport;
+  /** How its newest pod exited, if it left no report. */
+  readonly exitMessage?: string;
+}
+
+/** A Job's pod that is being deleted or has lost its Job, and may still run. */
+export interface LeavingPod {
+  readonly name: string;
+  /** The claims that it may write. */
+  readonly claims: readonly string[];
+  readonly stranded: StrandedPod | undefined;
 }
 
 /** A Job that belongs to no member, such as one that searches the storage or runs a handover. */
@@ -330,6 +352,8 @@ export interface Observed extends ObservedIncarnation, ObservedServices {
   readonly peerService?: Service;
   readonly clientService?: Service;
   readonly budget?: DisruptionBudget;
+  /** Of the seeds' Jobs, whether or not those still exist. */
+  readonly leavingPods?: readonly LeavingPod[];
   /** Absent for a cluster without TLS. */
   readonly tls?: ObservedTls;
   /** The operator has a password to log in with. */

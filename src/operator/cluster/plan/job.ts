@@ -12,8 +12,10 @@ import type { Step } from "./types.ts";
 export interface JobRules<J = ObservedStandaloneJob> {
   /** Whether the Job has to make way for another attempt. Default: never. */
   readonly isSpent?: (job: J) => boolean;
-  /** The next Job does not wait for this one's pod, which never ends on a dead node. */
+  /** The next Job does not wait for this one's pod at all. By default it waits while that is ending. */
   readonly inBackground?: boolean;
+  /** The deletion waits for the pod even on a dead node, because that pod could still do harm. */
+  readonly awaitsStrandedPod?: boolean;
   /** The Job's name lacks the cluster's UID, so a Job of that name may be another's. */
   readonly hasSharedName?: boolean;
 }
@@ -24,7 +26,7 @@ export type JobState<J = ObservedStandaloneJob> =
   | { readonly kind: "Create"; readonly step: Step }
   | {
       readonly kind: "Delete";
-      readonly cause: "Unwanted" | "Spent" | "Outdated";
+      readonly cause: "Unwanted" | "Spent" | "Outdated" | "Stranded";
       readonly job: J;
       readonly step: Step;
     }
@@ -33,6 +35,13 @@ export type JobState<J = ObservedStandaloneJob> =
   | { readonly kind: "Running" | "Ended"; readonly job: J }
   /** Its pod is refused, finds no node, or does not run. */
   | { readonly kind: "Stuck"; readonly job: J; readonly why: string };
+
+export const deletionCauses = {
+  Unwanted: "it is no longer needed",
+  Spent: "it has no result and no pod that works",
+  Outdated: "its settings have changed",
+  Stranded: "its pod does not end",
+};
 
 /** Compares the Job that exists with the one that should. Both have the same name. */
 export function syncJob<J extends ObservedJob>(
@@ -45,6 +54,10 @@ export function syncJob<J extends ObservedJob>(
       ? { kind: "Create", step: { kind: "create", object: wanted } }
       : { kind: "Absent" };
   if (rules.hasSharedName && !job.controlled) return { kind: "Foreign" };
+  if (job.isDeletionStuck && !rules.awaitsStrandedPod) {
+    const step = deleteJobStep(job, { inBackground: true });
+    return { kind: "Delete", cause: "Stranded", job, step };
+  }
   if (job.deleting) return { kind: "Deleting" };
   const deletion = { kind: "Delete", job, step: deleteJobStep(job, rules) } as const;
   if (wanted === undefined) return { ...deletion, cause: "Unwanted" };

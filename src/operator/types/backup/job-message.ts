@@ -11,8 +11,18 @@ import {
   wordingOf,
 } from "../../../backup/index.ts";
 import { upgradeImage } from "../cluster/old-image.ts";
-import { type Explanation, type MessageLine, withLines } from "../conditions/message.ts";
-import { advise, manualRemedy } from "../conditions/remedy.ts";
+import {
+  type Explained,
+  type Explanation,
+  explain,
+  type Message,
+  type MessageLine,
+  withLines,
+  withoutChoices,
+} from "../conditions/message.ts";
+import { hasReason } from "../conditions/reasons.ts";
+import { advise, manualRemedy, repairRemedy } from "../conditions/remedy.ts";
+import type { EtcdBackupStatus } from "../generated/status.ts";
 
 const fields: ReadonlyMap<string, string> = new Map([
   ["history", "source.history"],
@@ -110,4 +120,28 @@ export function standbySummary(reason = ""): string | undefined {
   if (Object.hasOwn(standbySummaries, reason)) return standbySummaries[reason as StandbyReason];
   if (!Object.hasOwn(summaries, reason)) return undefined;
   return `the standby cannot go on, because ${summaries[reason as BackupErrorCode]}`;
+}
+
+/** A Job's pod that was deleted, and that its node does not end. It may still run there. */
+export interface StrandedPod {
+  readonly name: string;
+  readonly node: string;
+}
+
+/** `effect` says what waits for the pod. Kubernetes removes the pods of a node with that taint. */
+export function strandedAdvice({ name, node }: StrandedPod, effect: string): Required<Explained> {
+  const taint = `run kubectl taint node ${node} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
+  return explain(
+    `a Job's pod may still run on node ${node}, which does not answer`,
+    `Pod ${name} was deleted, and has not ended`,
+    effect,
+    advise`To go on, ${repairRemedy("RestoreNode", "bring the node back")}`,
+    advise`Or make sure that the machine is switched off, and then ${repairRemedy("FenceNode", taint)}`,
+  );
+}
+
+/** An EtcdBackup's message, for one that waits for it. Only the cure for a node also helps there. */
+export function backupCause(status: EtcdBackupStatus | undefined): Message | undefined {
+  const message = status?.message;
+  return message && (hasReason(status, "JobNodeUnreachable") ? message : withoutChoices(message));
 }

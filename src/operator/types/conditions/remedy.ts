@@ -14,6 +14,10 @@ export type RepairName =
   | "DeleteStatefulSet"
   /** Delete the seed's volume and its StatefulSet. */
   | "DeleteSeed"
+  /** Let a node's kubelet reach the API server again. */
+  | "RestoreNode"
+  /** Switch a node off, and tell Kubernetes so. */
+  | "FenceNode"
   /** Find a backup of which no schedule knows. */
   | "FindBackup"
   /** Any other step. Only its text says what to do. */

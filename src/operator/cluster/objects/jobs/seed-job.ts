@@ -209,6 +209,8 @@ export function buildSeedJob(
     },
     spec: {
       backoffLimit: triesMax(source),
+      // By default, Kubernetes starts the next pod while the last one may still write the volume.
+      podReplacementPolicy: "Failed",
       template: {
         metadata: jobPodMetadata(
           labels,

@@ -13,7 +13,7 @@ import {
   ownContainer,
 } from "../../objects/index.ts";
 import type { ObservedInspection } from "../types.ts";
-import { reduceJob } from "../workloads/reduce.ts";
+import { podsOfJob, reduceJob } from "../workloads/jobs.ts";
 
 export const isInspection = (object: KubeObject): boolean =>
   object.metadata.labels?.[labelComponent] === componentInspect;
@@ -25,11 +25,11 @@ export function observeInspections(
   nowMs: number,
 ): Map<string, ObservedInspection> {
   const member = (object: KubeObject): string => object.metadata.labels?.[labelMember] ?? "";
-  const pods = Map.groupBy(objects.pods.filter(isInspection), member);
   const reduce = (job: Job): ObservedInspection => {
-    const own = pods.get(member(job)) ?? [];
+    const own = podsOfJob(job, objects.pods);
     const found = own.map(reportOf).find((it) => it !== undefined);
-    return { ...reduceJob(job, own, ownerUid, nowMs), ...(found && { found }) };
+    const { exitMessage: _notAReport, ...observed } = reduceJob(job, own, ownerUid, nowMs);
+    return { ...observed, ...(found && { found }) };
   };
   return new Map(objects.jobs.filter(isInspection).map((job) => [member(job), reduce(job)]));
 }

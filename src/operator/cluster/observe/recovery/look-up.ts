@@ -4,19 +4,13 @@
  */
 
 import { orUndefined } from "../../../runtime/index.ts";
-import {
-  isControlledBy,
-  type Job,
-  type KubeObject,
-  type Pod,
-  resources,
-} from "../../../types/index.ts";
+import { type Job, type KubeObject, type Pod, resources } from "../../../types/index.ts";
 import { annotationOrderedAt, lookUpJobName, ownContainer } from "../../objects/index.ts";
 import type { ObserveContext } from "../context.ts";
 import type { ObservedStandaloneJob } from "../types.ts";
 import { podRefusal } from "../workloads/events.ts";
-import { withMountWarnings } from "../workloads/mounts.ts";
-import { reduceJob } from "../workloads/reduce.ts";
+import { podsOfJob, reduceJob } from "../workloads/jobs.ts";
+import { completePods } from "../workloads/mounts.ts";
 
 /**
  * Whether a node has accepted the pod. A kubelet that rejects or evicts a pod sets status.reason.
@@ -62,8 +56,8 @@ export async function observeStandaloneJob(
   const nodeWaitMs = context.clock.wallMs() - orderedMsOf(job);
   const { items } = await api.list<Pod>(resources.pods, { namespace, labelSelector, signal });
   const nowMs = context.clock.wallMs();
-  const own = items.filter((pod) => isControlledBy(pod, job.metadata.uid ?? ""));
-  const observed = reduceJob(job, await withMountWarnings(own, nowMs, context), uid, nowMs);
+  const own = podsOfJob(job, items);
+  const observed = reduceJob(job, await completePods(own, nowMs, context), uid, nowMs);
   const refusal = observed.state === "running" ? await podRefusal(job, own, context) : undefined;
   const awaitsNode = observed.state === "running" && own.every((pod) => !pod.spec?.nodeName);
   return {

@@ -15,9 +15,10 @@ import {
   type Volume,
   withCause,
 } from "../../../types/index.ts";
-import { containerName, hasCondition, isReady, podName } from "../../objects/index.ts";
+import { containerName, isReady, podName } from "../../objects/index.ts";
 import type { PodFault } from "../types.ts";
 import type { Objects } from "./incarnations.ts";
+import { jobEnd } from "./jobs.ts";
 
 export const noteMax = 500;
 /** A new StatefulSet or Job may take this long for its pod before its Events are read. */
@@ -50,7 +51,8 @@ export async function findPodFault(
 ): Promise<PodFault | undefined> {
   const isLate = ({ metadata }: KubeObject): boolean =>
     !(Math.abs(nowMs - Date.parse(metadata.creationTimestamp ?? "")) < startMs);
-  const owners = [...sets.filter((it) => it.spec?.replicas !== 0), ...jobs.filter(isUnfinished)];
+  const running = jobs.filter((it) => jobEnd(it) === undefined);
+  const owners = [...sets.filter((it) => it.spec?.replicas !== 0), ...running];
   for (const owner of owners.filter(isLate)) {
     const refusal = await podRefusal(owner, pods, source);
     const message = `${owner.kind} ${owner.metadata.name} gets no pod: ${refusal}`;
@@ -98,9 +100,6 @@ function isOfRestore({ spec }: StatefulSet | Job): boolean {
   const args = spec?.template.spec?.containers.find((it) => it.name === containerName)?.args ?? [];
   return args[1] === "restore" || args[1] === "standby";
 }
-
-const isUnfinished = (job: Job): boolean =>
-  !hasCondition(job, "Complete") && !hasCondition(job, "Failed");
 
 /**
  * Why the API server refuses the pod of a StatefulSet or Job; undefined if it has one that has not

@@ -5,8 +5,8 @@ import type { KubeApi } from "../../../runtime/index.ts";
 import { measuredProgress, type Pod, type WorkProgress } from "../../../types/index.ts";
 import { containerName, ownContainer } from "../../objects/index.ts";
 
-interface LogContext {
-  readonly api: KubeApi;
+export interface LogContext {
+  readonly api: Pick<KubeApi, "logs">;
   readonly signal: AbortSignal;
 }
 
@@ -17,19 +17,24 @@ const timeoutMs = 2_000;
 export async function readJobLog(
   pods: readonly Pod[],
   count: number,
-  { api, signal }: LogContext,
+  context: LogContext,
   sinceSeconds?: number,
 ): Promise<string[]> {
   const pod = pods.find((it) => ownContainer(it)?.state?.running !== undefined);
   if (pod === undefined) return [];
+  const since = sinceSeconds === undefined ? {} : { sinceSeconds: String(sinceSeconds) };
+  return await readLog(pod, { tailLines: String(count), ...since }, context);
+}
+
+/** Of Quoin's container. Empty if the log cannot be read. */
+export async function readLog(
+  { metadata: { namespace, name } }: Pod,
+  part: Readonly<Record<string, string>>,
+  { api, signal }: LogContext,
+): Promise<string[]> {
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-  const query = {
-    container: containerName,
-    tailLines: String(count),
-    limitBytes: "262144",
-    ...(sinceSeconds === undefined ? {} : { sinceSeconds: String(sinceSeconds) }),
-  };
-  const log = api.logs(pod.metadata.namespace, pod.metadata.name, query, bounded);
+  const query = { container: containerName, limitBytes: "262144", ...part };
+  const log = api.logs(namespace, name, query, bounded);
   const lines: string[] = [];
   try {
     for await (const line of log) lines.push(line);

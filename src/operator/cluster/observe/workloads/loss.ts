@@ -10,6 +10,10 @@ import type { ObservedPod } from "../types.ts";
 /** A working node removes a deleted pod within this time after its grace period. */
 const overdueMs = 30_000;
 
+/** deletionTimestamp is when the pod should be gone: the request plus the grace period. */
+export const isOverdue = ({ metadata }: Pod, nowMs: number): boolean =>
+  nowMs - Date.parse(metadata.deletionTimestamp ?? "") > overdueMs;
+
 /** The container's last exit, and whether it runs again. Undefined if it never exited. */
 export function exitOf(pod: Pod): ObservedPod["exit"] {
   const container = ownContainer(pod);
@@ -40,16 +44,13 @@ export function unreachableOf(pod: Pod, nowMs: number): ObservedPod["unreachable
   const conditions = pod.status?.conditions ?? [];
   const ready = conditions.find((it) => it.type === "Ready");
   const containers = conditions.find((it) => it.type === "ContainersReady");
-  const { deletionTimestamp } = pod.metadata;
-  // deletionTimestamp is when the pod should be gone: the request plus the grace period.
-  const overdue =
-    deletionTimestamp !== undefined && nowMs - Date.parse(deletionTimestamp) > overdueMs;
+  const overdue = isOverdue(pod, nowMs);
   // The first sign. `overdue` is the second.
   const isMarkedByNodeController =
     ready?.status === "False" && containers?.status === "True" && !awaitsGate(pod);
   if (!overdue && !isMarkedByNodeController) return undefined;
   const times = [
-    ...(overdue ? [Date.parse(deletionTimestamp)] : []),
+    ...(overdue ? [Date.parse(pod.metadata.deletionTimestamp ?? "")] : []),
     ...(isMarkedByNodeController ? [Date.parse(String(ready.lastTransitionTime ?? ""))] : []),
   ].filter((ms) => !Number.isNaN(ms));
   if (times.length === 0) return undefined;

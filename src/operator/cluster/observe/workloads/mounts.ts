@@ -6,6 +6,8 @@
 import type { Pod } from "../../../types/index.ts";
 import { ownContainer } from "../../objects/index.ts";
 import { type EventSource, type KubeEvent, lastEvent, noteMax } from "./events.ts";
+import type { LogContext } from "./job-progress.ts";
+import { withWholeReports } from "./reports.ts";
 
 /** Longer than a mount takes on a busy node. */
 const mountMs = 30_000;
@@ -29,6 +31,13 @@ export function withMountWarnings(
     }),
   );
 }
+
+/** Adds what the status of a Job's or an archiver's pods lacks: warnings, and the ends of reports. */
+export const completePods = async (
+  pods: readonly Pod[],
+  nowMs: number,
+  source: EventSource & LogContext,
+): Promise<Pod[]> => withWholeReports(await withMountWarnings(pods, nowMs, source), source);
 
 function isWaiting(pod: Pod, nowMs: number): boolean {
   const waiting = ownContainer(pod)?.state?.waiting;

@@ -1,10 +1,8 @@
 /** Reduces Kubernetes objects to the fields that planning needs. Pure. */
-import { type JobReport, parseJobReport } from "../../../../backup/index.ts";
 import { isDiskFull } from "../../../../lib/caught.ts";
 import {
   controllerOf,
   isControlledBy,
-  type Job,
   type KubeObject,
   type Pod,
   type StatefulSet,
@@ -20,7 +18,6 @@ import {
   annotationSource,
   annotationTemplate,
   containerName,
-  hasCondition,
   isReady,
   labelComponent,
   labelMember,
@@ -29,18 +26,11 @@ import {
   labelZone,
   ownContainer,
   quotaInArgs,
-  recordedSecretVersions,
   setDigest,
   templateMemoryMiB,
 } from "../../objects/index.ts";
 import { expansionOf } from "../growth.ts";
-import type {
-  ObservedJob,
-  ObservedPod,
-  ObservedSet,
-  ObservedVolume,
-  PeerUrlScheme,
-} from "../types.ts";
+import type { ObservedPod, ObservedSet, ObservedVolume, PeerUrlScheme } from "../types.ts";
 import { awaitsGate, exitOf, unreachableOf } from "./loss.ts";
 import { podMemory } from "./memory.ts";
 
@@ -48,9 +38,6 @@ import { podMemory } from "./memory.ts";
 const unschedulableMs = 30_000;
 
 const justCreatedOrDeletedMs = 60_000;
-
-/** A sidecar that exits with the main container does so within this time. */
-const sidecarExitMs = 30_000;
 
 const lastChangeMs = (pod: Pod): number =>
   Date.parse(pod.metadata.deletionTimestamp ?? pod.metadata.creationTimestamp ?? "");
@@ -158,65 +145,6 @@ export function reducePod(pod: Pod, nowMs: number): ObservedPod {
     ...(end?.reason === "OOMKilled" ? { oomKilledAt: String(end.finishedAt) } : {}),
     ...(unreachable ? { unreachable } : {}),
   };
-}
-
-export function reduceJob(
-  job: Job,
-  pods: readonly Pod[],
-  ownerUid: string,
-  nowMs: number,
-): ObservedJob {
-  const newestFirst = [...pods].sort((a, b) => createdMs(b) - createdMs(a));
-  const [pod] = newestFirst;
-  const stuck = pod && (stuckReason(pod, nowMs) ?? sidecarBlockingJob(pod, nowMs));
-  const report = newestFirst.map(reportOf).find((it) => it !== undefined);
-  const restarts = pod && ownContainer(pod)?.restartCount;
-  const unknownFlag = pod && unknownFlagOf(pod);
-  const source = job.metadata.annotations?.[annotationSource];
-  const secretVersions = recordedSecretVersions(job.metadata.annotations);
-  return {
-    name: job.metadata.name,
-    uid: job.metadata.uid ?? "",
-    digest: job.metadata.annotations?.[annotationTemplate] ?? "",
-    state: hasCondition(job, "Complete")
-      ? "complete"
-      : hasCondition(job, "Failed")
-        ? "failed"
-        : "running",
-    controlled: isControlledBy(job, ownerUid),
-    deleting: isDeleting(job),
-    ...(hasCondition(job, "Complete") ? {} : stuckFacts(stuck)),
-    ...(restarts ? { restarts } : {}),
-    ...(unknownFlag ? { unknownFlag } : {}),
-    ...(source ? { source } : {}),
-    ...(secretVersions ? { secretVersions } : {}),
-    ...(report ? { report } : {}),
-  };
-}
-
-function unknownFlagOf(pod: Pod): string | undefined {
-  const { state, lastState } = ownContainer(pod) ?? {};
-  const end = state?.terminated ?? lastState?.terminated;
-  return /unknown flag: (--[\w-]+)/.exec(end?.message ?? "")?.[1];
-}
-
-/** Detects a sidecar that keeps a Job from finishing after the Job's own container has exited. */
-function sidecarBlockingJob(pod: Pod, nowMs: number): string | undefined {
-  const end = ownContainer(pod)?.state?.terminated;
-  const other = pod.status?.containerStatuses?.find((it) => it.state?.running !== undefined);
-  if (end === undefined || other === undefined) return undefined;
-  if (!(nowMs - Date.parse(String(end.finishedAt ?? "")) > sidecarExitMs)) return undefined;
-  return `its work is done, but container ${other.name} is still running; keep that container out of Jobs with spec.job.labels or spec.job.annotations`;
-}
-
-const createdMs = (pod: Pod): number => Date.parse(pod.metadata.creationTimestamp ?? "") || 0;
-
-/** The report in the termination message of the container's current or previous run. */
-function reportOf(pod: Pod): JobReport | undefined {
-  const container = ownContainer(pod);
-  return [container?.state, container?.lastState]
-    .map((state) => parseJobReport(state?.terminated?.message ?? ""))
-    .find((it) => it !== undefined);
 }
 
 const startingReasons = ["ContainerCreating", "PodInitializing"];

@@ -32,7 +32,7 @@ import {
 import type { ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, hasQuorum, stepPlan, waitPlan } from "../facts/facts.ts";
 import { isBeforeSwitch } from "../facts/phases.ts";
-import { deleteJobStep, hasEnded, type JobRules, syncJob } from "../job.ts";
+import { deleteJobStep, deletionCauses, hasEnded, type JobRules, syncJob } from "../job.ts";
 import { isMembershipSettled } from "../members/hibernation.ts";
 import type { LatchSet, Plan } from "../types.ts";
 import { consentTime } from "./consent-time.ts";
@@ -337,15 +337,15 @@ export function runningHandover(facts: Facts): ClusterHandover | undefined {
 export const mayClose = (facts: Facts): boolean =>
   isMembershipSettled(facts) && facts.status.hibernation === undefined;
 
+/**
+ * Whether a pod of the handover's Job could close the cluster. The Job then stays until its pods have
+ * ended, because a handover counts as withdrawn once its Job is gone.
+ */
+export const mayStillClose = ({ status }: Facts): boolean => status.handover?.phase === "Preparing";
+
 const rules: JobRules = {
   isSpent: (job) => hasEnded(job) && !hasSucceeded(job),
   hasSharedName: true,
-};
-
-const deletionCauses = {
-  Unwanted: "it is no longer needed",
-  Spent: "it has ended without a result",
-  Outdated: "its settings have changed",
 };
 
 /** Undefined without a schedule, or without the quorum that the command needs. */
@@ -371,7 +371,7 @@ function runJob(facts: Facts): Plan | undefined {
   const wanted = isNeeded ? wantedJob(facts, handover) : undefined;
   // A Job that runs the right command stays while no other one could take its place.
   if (isNeeded && wanted === undefined) return undefined;
-  const state = syncJob(wanted, job, rules);
+  const state = syncJob(wanted, job, { ...rules, awaitsStrandedPod: mayStillClose(facts) });
   if (state.kind === "Delete") {
     const message = `deleting Job ${state.job.name}: ${deletionCauses[state.cause]}`;
     return stepPlan(state.step, "CleaningUp", message);

@@ -254,7 +254,11 @@ function inspectDisks(facts: Facts): Plan | undefined {
     const state = syncJob(wanted, inspect, { isSpent: hasLostReport });
     if (state.kind === "Create") return stepPlan(state.step, reason, `reading the disk of ${name}`);
     if (state.kind === "Delete")
-      return stepPlan(state.step, reason, `the report on ${name} was lost: reading its disk again`);
+      return stepPlan(
+        state.step,
+        reason,
+        `the report on ${name} is missing: reading its disk again`,
+      );
   }
   const open = disks.filter((it) => it.inspect?.state === "running" || it.inspect?.deleting);
   if (open.length === 0) return undefined;
@@ -374,6 +378,8 @@ function unusable(facts: Facts, disk: InspectedDisk): string | undefined {
 function whyNotRead(member: ObservedMember): string {
   // A member that is not `readable`, as on a dead node, gets no Job.
   if (member.inspect === undefined) return stateOf(member).message ?? "its pod has not ended";
+  const { stranded } = member.inspect;
+  if (stranded !== undefined) return `node ${stranded.node} stopped answering while it was read`;
   // Kubernetes deletes the pod at the Job's deadline, so only the Events still have the cause.
   return `its volume was not read in time, see the Events of Job ${inspectJobName(member.name)} and of its pod`;
 }

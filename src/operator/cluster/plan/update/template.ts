@@ -27,6 +27,7 @@ import {
   stepPlan,
   waitPlan,
 } from "../facts/facts.ts";
+import { awaitLeavingPod } from "../facts/leaving-pods.ts";
 import type { Plan, Step } from "../types.ts";
 import {
   failedTemplateProblem,
@@ -116,7 +117,11 @@ export function createMissingStatefulSets(facts: Facts): Plan | undefined {
     if (member.statefulSet !== undefined || member.volume?.initialCluster === undefined) continue;
     if (isRemoved(facts, member) || facts.status.removing === member.name) continue;
     const step = applyStatefulSet(facts, member, member.recorded);
-    if (step !== undefined) return stepPlan(step, "StartingMember", `starting ${member.name}`);
+    if (step === undefined) continue;
+    return (
+      awaitLeavingPod(facts, member.volume, "StartingMember") ??
+      stepPlan(step, "StartingMember", `starting ${member.name}`)
+    );
   }
   return undefined;
 }

@@ -1,0 +1,20 @@
+/** The wait for a seed Job's pod that has not ended. See src/operator/DESIGN.md#jobs. */
+
+import { strandedAdvice } from "../../../types/index.ts";
+import type { ObservedVolume } from "../../observe/types.ts";
+import type { Plan, PlanReason } from "../types.ts";
+import { type Facts, waitPlan } from "./facts.ts";
+
+/** Nothing may start on a volume while the pod of an earlier Job may still write it. */
+export function awaitLeavingPod(
+  facts: Facts,
+  volume: ObservedVolume,
+  reason: PlanReason,
+): Plan | undefined {
+  const pod = facts.observed.leavingPods?.find((it) => it.claims.includes(volume.name));
+  if (pod === undefined) return undefined;
+  const wait = waitPlan(reason, `waiting for pod ${pod.name} to end`, pod.stranded ? 5_000 : 500);
+  if (pod.stranded === undefined) return wait;
+  const advice = strandedAdvice(pod.stranded, `Nothing starts on volume ${volume.name} meanwhile`);
+  return { ...wait, problem: { reason: "JobNodeUnreachable", ...advice } };
+}
