@@ -57,6 +57,6 @@ networkPolicy:
   # Who may read the metrics on port 2381.
   metrics: []
   # Where Jobs may connect, as egress rules. Add the port of your S3 server.
-  # The identities of GKE and of EKS Pod Identity need a rule too. docs/production.md has the values for each cloud.
+  # The identities of GKE and of EKS Pod Identity need a rule too. docs/security.md has the values for each cloud.
   storage:
     - ports: [{port: 443}]

@@ -1,4 +1,4 @@
-# A production cluster with a pinned version, a StorageClass, resources, placement, TLS and backups.
+# A cluster that passes `kubectl quoin check`: see docs/production.md.
 # Put your bucket into the schedule, and create its two Secrets first: see docs/backup-storage.md and docs/backup-protection.md.
 #
 # The priority class lets members displace ordinary pods. The built-in system classes would not work
@@ -16,6 +16,9 @@ metadata:
 spec:
   replicas: 3
   version: 0.17.0
+  deletionProtection: true
+  # Every client needs an EtcdUser, such as the one below.
+  auth: {enabled: true}
   # A new cluster starts from the newest state in its schedule's bucket, or empty on the first day.
   bootstrap:
     restore: {ifNoBackup: StartEmpty}
@@ -67,3 +70,41 @@ spec:
     identitySecretRef: {name: backup-key}
   destination:
     s3: {bucket: etcd-backups, prefix: production, credentialsSecretRef: {name: s3-keys}}
+---
+apiVersion: quoin.dev/v1alpha1
+kind: EtcdRole
+metadata:
+  name: shop
+spec:
+  clusterRef: {name: orders}
+  permissions:
+    - {access: ReadWrite, prefix: /shop/}
+---
+# The application mounts the Secret shop-credentials.
+apiVersion: quoin.dev/v1alpha1
+kind: EtcdUser
+metadata:
+  name: shop
+spec:
+  clusterRef: {name: orders}
+  roles: [shop]
+---
+# Admits this namespace, the operator and Prometheus. docs/security.md has policies that also limit where pods connect.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: orders-members
+spec:
+  podSelector:
+    matchLabels: {quoin.dev/cluster: orders, quoin.dev/component: member}
+  policyTypes: [Ingress]
+  ingress:
+    - from: [{podSelector: {matchLabels: {quoin.dev/cluster: orders, quoin.dev/component: member}}}]
+      ports: [{port: 2380}]
+    - from:
+        - podSelector: {}
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: quoin-system}}
+          podSelector: {matchLabels: {app.kubernetes.io/name: quoin-operator}}
+      ports: [{port: 2379}]
+    - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
+      ports: [{port: 2381}]

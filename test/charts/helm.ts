@@ -28,7 +28,7 @@ function findTool(tool: string): string | undefined {
   }
 }
 
-const helmPath = findTool("helm");
+export const helmPath = findTool("helm");
 const rulesPath = findTool("promrules");
 /** Why tests that need only Helm cannot run; false when they can. */
 export const noHelm = helmPath === undefined && "not built: bash e2e/tools/build.sh helm";

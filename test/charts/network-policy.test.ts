@@ -135,7 +135,7 @@ test("the checklist's values let Jobs reach their own token service, and no othe
     "EKS Pod Identity": ["169.254.170.23/32", 80],
     "EKS Pod Identity with IPv6": ["fd00:ec2::23/128", 80],
   };
-  const page = readFileSync(new URL("../../docs/production.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/security.md", import.meta.url), "utf8");
   const rows = [...page.matchAll(/^\| (.+) \| `(\[.+\])`/gm)];
   assert.equal(rows.length, Object.keys(services).length + 1);
   const member = { labels: { "quoin.dev/cluster": "demo", "quoin.dev/component": "member" } };

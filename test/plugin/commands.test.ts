@@ -154,7 +154,7 @@ test("the help shows no hidden flag", async () => {
 
 test("a mistake has exit code 2 and changes nothing, and a bug is no mistake", async () => {
   for (const [line, message] of [
-    ["", /command.* status, plan/],
+    ["", /command.* status, check, plan/],
     ["-n shop", /name a command/],
     ["stauts", /Did you mean status/],
     ["restart", /name the cluster/],

@@ -6,6 +6,7 @@ import { operatorDashboard } from "./dashboards/operator.ts";
 import { flagsPage } from "./flags-page.ts";
 import { memberRules } from "./member-rules.ts";
 import { metricsPage } from "./metrics-page.ts";
+import { productionPage, productionPagePath } from "./production-page.ts";
 import { definitionTexts, readDefinitions } from "./read-crds.ts";
 import { allFieldsFile, resourceTypes } from "./resource-types.ts";
 import { readTypeHints } from "./type-hints.ts";
@@ -22,6 +23,7 @@ export function generatedFiles(): Record<string, string> {
     "docs/flags.md": flagsPage(),
     "docs/metrics.md": metricsPage(),
     [backupPagePath]: backupPage(),
+    [productionPagePath]: productionPage(),
     ...apiPages(definitions),
     "charts/etcd-cluster/values.schema.json": valuesSchema(definitions),
     "charts/quoin/dashboards/quoin-cluster.json": dashboardJson(clusterDashboard),

@@ -104,7 +104,8 @@ async function prepareE2e(files: readonly string[], run: Run): Promise<Job[]> {
     for (const file of files) tally.skip(file, obstacle);
     return [];
   }
-  if (size === "all") await installPackages(["prometheus", "jsonnet", "openssl", "golang-cfssl"]);
+  if (size === "all")
+    await installPackages(["age", "prometheus", "jsonnet", "openssl", "golang-cfssl"]);
   return [firstJob("e2e", run, () => runE2eFiles(files, run))];
 }
 
@@ -168,7 +169,7 @@ export const stages: readonly Stage[] = [
     "kube",
     {
       ci: { tools: ["etcd", "k8s", "cert-manager", "helm", "bench"] },
-      all: { tools: ["k8s-oldest", "k8s-next"] },
+      all: { tools: ["k8s-oldest", "k8s-next"], packages: ["age"] },
     },
     // An API server is slow to start, so each of these files runs many files of the subfolders.
     { pattern: "*.test.ts" },

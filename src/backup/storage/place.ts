@@ -21,7 +21,7 @@ export const tokenServiceAdvice = (env?: Variables): string =>
     {
       pod:
         "Check that the token service is up, and that no network policy blocks it. The chart's policies " +
-        "allow only port 443 until you add the service to networkPolicy.storage (docs/production.md#access).",
+        "allow only port 443 until you add the service to networkPolicy.storage (docs/security.md#cloud-identities).",
       host: "Check that the token service is up and reachable from this machine, also through a proxy if one is set.",
     },
     env,

@@ -18,7 +18,7 @@ export {
 } from "./kube-error.ts";
 export { claimName, NamespaceClaims } from "./namespace-claims.ts";
 export { isOverridden, isSameContent } from "./overridden.ts";
-export type { Resource } from "./resource.ts";
+export { type Resource, resource } from "./resource.ts";
 export { timeText } from "./time.ts";
 export { Wait } from "./wait.ts";
 export { WorkQueue } from "./work-queue.ts";

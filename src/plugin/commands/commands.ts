@@ -12,6 +12,7 @@ import {
 import { lookBackCommands } from "../../commands/look-back/index.ts";
 import { backup, backupOrList } from "../backups/backup.ts";
 import { restore } from "../backups/restore.ts";
+import { check } from "../check/check.ts";
 import type { CommandContext } from "../context.ts";
 import { exec } from "../exec.ts";
 import { importCluster } from "../import/import.ts";
@@ -59,6 +60,19 @@ const inspecting: readonly PluginCommand[] = [
     flags: commandFlags.status,
     readsOnly: true,
     run: status,
+  },
+  {
+    use: "check [CLUSTER]",
+    short: "Say whether clusters are fit for production, and how to mend what is not",
+    about:
+      "It changes nothing. The exit code is 1 if a check fails, or if there is no cluster. A check that cannot be answered is unknown, and does not fail.",
+    examples: [
+      ["Check one cluster", "check orders"],
+      ["Check all, on a Kubernetes with one zone", "check -A --skip=zones"],
+    ],
+    flags: commandFlags.check,
+    readsOnly: true,
+    run: check,
   },
   {
     use: "plan CLUSTER",

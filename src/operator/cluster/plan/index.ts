@@ -4,6 +4,7 @@ export { predictLoss } from "./after-loss/predict.ts";
 export { objectText } from "./apply.ts";
 export { stepFailure } from "./facts/degraded.ts";
 export { isFitToLead } from "./facts/facts.ts";
+export { grantsInSpec } from "./grants.ts";
 export { plan } from "./plan.ts";
 export { lookUp } from "./seed/look-up.ts";
 export { buildStatus } from "./status/status.ts";

@@ -1,0 +1,33 @@
+/** The checks of `kubectl quoin check`. Pure. `npm run generate` writes them into docs/production.md. */
+import * as access from "./access.ts";
+import * as backups from "./backups.ts";
+import type { CheckAnswer, CheckFacts } from "./facts.ts";
+import * as members from "./members.ts";
+
+/** Scripts use the name, so it never changes. `passesIf` is Markdown, with links from docs/. */
+type Rule = readonly [name: string, judge: (facts: CheckFacts) => CheckAnswer, passesIf: string];
+
+// biome-ignore format: one rule a line.
+export const rules: readonly Rule[] = [
+  ["replicas", members.replicas, "There are three or five members."],
+  ["zones", members.zones, "A required spread keeps the members in different zones, and its [`minDomains`](platforms.md#node-autoscalers) covers those zones."],
+  ["placement", members.placement, "The members are on several nodes, and are not [`Concentrated`](runbooks/concentrated.md)."],
+  ["version", members.version, "The spec names a version, a tag or a digest, so that a cluster that you create again runs the same."],
+  ["disk", members.disk, "The volumes have [five times the quota](sizing.md#disk)."],
+  ["memory", members.memory, "The memory request [equals the limit](sizing.md#defaults), and there is no CPU limit."],
+  ["priority", members.priority, "The members have a [priority class](platforms.md#priority-classes) that exists."],
+  ["compaction", members.compaction, "The members [compact old revisions](operations.md#compaction-and-quota). Skip it if kube-apiserver does that."],
+  ["bucket", backups.bucket, "A [schedule](backup-and-disaster.md#schedule-backups) writes to a bucket, and not to a volume or a `.svc` address."],
+  ["continuous", backups.continuous, "That schedule [archives the log](continuous-backup.md)."],
+  ["verify", backups.verify, "That schedule has `verify: Restore`."],
+  ["rpo", backups.rpo, "That schedule has `rpoSeconds`."],
+  ["retention", backups.retention, "Each running schedule has `retention`."],
+  ["encryption", backups.encryption, "Each running schedule [encrypts](backup-protection.md#encrypt-backups)."],
+  ["backup-ready", backups.backupReady, "Each running schedule is `BackupReady`, and reports no problem."],
+  ["after-loss", backups.afterLoss, "After a loss of the namespace, [the same manifests](restore.md#one-manifest-for-the-first-day-and-for-a-disaster) would bring back the newest data."],
+  ["deletion-protection", backups.deletionProtection, "[Deletion protection](deletion.md#deletion-protection) is on, and its admission policies are installed."],
+  ["allow-lists", access.allowed, "[`untrustedNamespaces`](security.md#untrusted-namespaces) lists the cluster's issuers and Service types."],
+  ["tls", access.tls, "Clients and peers need TLS, and the members [refuse plain text](tls-switch.md#switch-tls-on)."],
+  ["auth", access.auth, "[Authentication](users.md) is enabled."],
+  ["network-policy", access.networkPolicy, "A [network policy](security.md#network-policies) limits who reaches the members."],
+];
