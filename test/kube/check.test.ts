@@ -12,6 +12,7 @@ import {
   api,
   applyObject,
   edit,
+  getCluster,
   make,
   noElection,
   skip as noServer,
@@ -282,7 +283,8 @@ test("production.yaml passes", { skip }, async () => {
     `${secrets} && kubectl apply -f ${root}/manifests/examples/production.yaml`,
     dir.path,
   );
-  await settled("orders", 3);
+  // The cluster settles only once authentication is on, which needs the real member.
+  await until("three voters", async () => (await getCluster("orders")).status?.readyReplicas === 3);
   real = members.use(await startRealMember("orders", dir.path));
   await startArchiver("nightly");
   await allPass("orders");
