@@ -1892,7 +1892,8 @@ spec:
                           cause:
                             description: >-
                               FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
-                              cluster's data. Missing: a segment or a base is not in the storage.
+                              cluster's data. EncryptionChanged: encryption was switched on or off. Missing: a segment or a base
+                              is not in the storage.
                             type: string
                     proven:
                       description: In this time, replays from one backup to the next have given that backup's revision and HashKV.
@@ -2035,7 +2036,7 @@ spec:
                       minLength: 1
                       maxLength: 255
                     tag:
-                      description: "Takes precedence over spec.version."
+                      description: "Takes precedence over spec.version. If they name different versions, the cluster warns with VersionConflict."
                       type: string
                       maxLength: 128
                       pattern: '^[A-Za-z0-9_][A-Za-z0-9_.-]*$'
@@ -6000,7 +6001,7 @@ rules:
     resources: [pods] # an annotation on its pod promotes a standby, and a label serves spec.serviceAliases
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [""]
-    resources: [pods/log] # a Job's log has its progress; without this right, status lacks the figures and a standby's state
+    resources: [pods/log] # a Job's log has its progress, a standby's state, and the whole of a report that Kubernetes has cut
     verbs: [get]
   - apiGroups: [""]
     resources: [pods/resize] # without this right, members restart for a larger memory request
