@@ -151,7 +151,8 @@ test("an operator that is upgraded before its CRDs acts on nothing, says so, and
   const pods = await podUids("before");
   const outcome = (await read(done)).status;
   // The cluster is now as the earlier operator would have left it.
-  const { status: { grants: _, ...status } = {}, ...cluster } = await getCluster("before");
+  const { status: written, ...cluster } = await getCluster("before");
+  const { grants: _g, site: _s, afterLoss: _a, firstStart: _f, ...status } = written ?? {};
   await api.replaceStatus(resources.etcdClusters, { ...cluster, status });
   await installBeforeGrants();
   const fresh = [
