@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  type LeavingPod,
   type Observed,
   observeStandaloneJob,
 } from "../../../src/operator/cluster/observe/index.ts";
@@ -84,10 +85,11 @@ test("the pod of a Job that is gone holds the volumes that it writes", () => {
 
 class HeldWorld extends World {
   isHeld = false;
+  holder: LeavingPod = { name: "p", claims: [], stranded };
 
   override observe(): Observed {
     const claims = [...this.volumes.values()].map((it) => it.claim);
-    const leaving = this.isHeld ? [{ name: "p", claims, stranded }] : [];
+    const leaving = this.isHeld ? [{ ...this.holder, claims }] : [];
     return { ...super.observe(), leavingPods: leaving };
   }
 }
@@ -116,6 +118,19 @@ test("neither a Job nor a member starts on a volume that a stranded pod may writ
     run(world);
     assert.equal(conditionOf(world.cluster, "Ready")?.status, "True", moment);
   }
+});
+
+test("a pod that has no owner is a problem, because nothing will end it", () => {
+  const [orphan] = leavingPods([], [pod(running, { ownerReferences: [] })], nowMs);
+  assert.ok(orphan);
+  const world = new HeldWorld("a", { replicas: 1, storage: { size: "1Gi" } });
+  world.holder = orphan;
+  world.isHeld = true;
+  assert.doesNotMatch(run(world).join("\n"), /create Job/);
+  assert.match(world.cluster.status?.problems?.[0]?.message ?? "", /kubectl -n \S+ delete pod p/);
+  world.isHeld = false;
+  run(world);
+  assert.equal(conditionOf(world.cluster, "Ready")?.status, "True");
 });
 
 test("a handover is not withdrawn while a stranded pod could close the cluster", () => {

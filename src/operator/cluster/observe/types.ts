@@ -224,6 +224,8 @@ export interface LeavingPod {
   /** The claims that it may write. */
   readonly claims: readonly string[];
   readonly stranded: StrandedPod | undefined;
+  /** It has no owner and is not being deleted, as after a namespace restore. */
+  readonly isOrphan?: true;
 }
 
 /** A Job that belongs to no member, such as one that searches the storage or runs a handover. */

@@ -4,6 +4,7 @@
  */
 import { type JobReport, parseJobReport } from "../../../../backup/index.ts";
 import {
+  controllerOf,
   isControlledBy,
   type Job,
   type KubeObject,
@@ -195,6 +196,7 @@ export function leavingPods(
       name: pod.metadata.name,
       claims: writtenClaims(pod),
       stranded: strandedPod(pod, nowMs),
+      ...(!controllerOf(pod) && !pod.metadata.deletionTimestamp && { isOrphan: true }),
     }));
 }
 
