@@ -28,6 +28,7 @@ const factsOf = (spec: object, status: object = formed, lists: object = {}): Che
     priorityClasses: [],
     admissionPolicies: [],
     admissionBindings: [],
+    operators: [],
     gaps: {},
     kubectl: "kubectl --context=east -n shop",
     plugin: "kubectl quoin --context=east -n shop",
@@ -152,6 +153,46 @@ test("a policy that admits everyone to a port with data limits nothing", () => {
     assert.equal(withRule({ ports }), "failed");
   assert.equal(withRule({ ports: [{ port: 2381 }] }), "passed");
   assert.equal(withRule({ from: [{ podSelector: {} }] }), "passed");
+  const podSelector = { matchLabels: { "app.kubernetes.io/name": "quoin-operator" } };
+  for (const peer of [{ namespaceSelector: {} }, { namespaceSelector: {}, podSelector }])
+    assert.equal(withRule({ from: [peer] }), "failed", "any pod can have any label");
+  const namespaceSelector = { matchLabels: { team: "a" } };
+  assert.equal(withRule({ from: [{ namespaceSelector }] }), "passed");
+});
+
+test("a Service's short name is no bucket outside Kubernetes", () => {
+  const resultOf = (endpoint: string) =>
+    judged("bucket", withSchedules(schedule("n", { destination: { s3: { endpoint } } })))[0];
+  for (const host of ["minio", "minio.shop", "minio.s3.svc.cluster.local"])
+    assert.equal(resultOf(`http://${host}:9000`), "failed", host);
+  for (const host of ["s3.example.com", "192.0.2.1", "[2001:db8::1]"])
+    assert.equal(resultOf(`https://${host}`), "passed", host);
+});
+
+test("backups are not ready while the status names a problem of their archive", () => {
+  const conditions = ["BackupReady", "Archiving"].map((type) => ({
+    type,
+    status: "True",
+    reason: "UpToDate",
+    message: "m",
+    observedGeneration: 1,
+  }));
+  const resultOf = (archive: object) =>
+    judged("backup-ready", withSchedules(schedule("n", {}, { conditions, archive })))[0];
+  assert.equal(resultOf({}), "passed");
+  assert.equal(resultOf({ proofProblem: "the HashKV differs" }), "failed");
+  assert.equal(resultOf({ gaps: [{ cause: "Missing", from: "a", to: "b" }] }), "failed");
+});
+
+test("the allow lists fail if the cluster's operator has them switched off", () => {
+  const resultOf = (...flags: string[]) => {
+    const template = { spec: { containers: [{ args: ["operator", ...flags] }] } };
+    const operators = [object("Deployment", "quoin-operator", { template })];
+    return judged("allow-lists", factsOf({}, formed, { operators }))[0];
+  };
+  assert.equal(resultOf("--untrusted-namespaces=true"), "passed");
+  assert.equal(resultOf("--untrusted-namespaces=false"), "failed");
+  assert.equal(resultOf("--untrusted-namespaces=false", "--watch-namespaces=other"), "passed");
 });
 
 test("the Secrets to keep are all that the specs name, and the CA", () => {

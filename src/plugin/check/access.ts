@@ -16,6 +16,7 @@ import {
   prefixed,
   restricting,
 } from "../../operator/types/index.ts";
+import { operatorsOf } from "../import/operator.ts";
 import {
   type CheckAnswer,
   type CheckFacts,
@@ -30,6 +31,8 @@ import {
   unknownWithout,
 } from "./facts.ts";
 
+type Peer = NonNullable<IngressRule["from"]>[number];
+
 const portNames = ["client", "peer"] as const;
 
 export const labelsOfMembers = (cluster: EtcdCluster): Labels => ({
@@ -42,6 +45,13 @@ const toSee = ({ plugin, cluster }: CheckFacts, command: string): Advice =>
   advise`To see what the operator waits for, run ${plugin} ${command} ${cluster.metadata.name}`;
 
 export function allowed(facts: CheckFacts): CheckAnswer {
+  const operators = operatorsOf(facts.cluster.metadata.namespace ?? "", facts.operators);
+  if (operators.some((it) => it.allows === "Everything"))
+    return failed(
+      "the operator allows every issuer, Service type and import",
+      "If only Kubernetes' administrators write Quoin's resources, use --skip=allow-lists",
+      toMend("switch the lists on, as docs/security.md#untrusted-namespaces says"),
+    );
   const { grants = [], problems = [] } = facts.cluster.status ?? {};
   const wanted = grantsInSpec(facts.cluster);
   if (wanted.length === 0) return passed("the spec needs no ClusterIssuer and no Service type");
@@ -119,10 +129,16 @@ export function auth(facts: CheckFacts): CheckAnswer {
   );
 }
 
-/** Whether the rule lets every address reach the client port or the peer port. */
+/** A podSelector keeps nobody out of all namespaces, because any pod can have any label. */
+const isEveryone = ({ ipBlock, namespaceSelector }: Peer): boolean =>
+  ipBlock
+    ? ipBlock.cidr.endsWith("/0") && !ipBlock.except
+    : namespaceSelector !== undefined &&
+      Object.values(namespaceSelector).every((it) => Object.keys(it).length === 0);
+
+/** Whether the rule lets every address or every namespace reach the client port or the peer port. */
 const admitsAll = ({ from = [], ports: given = [] }: IngressRule): boolean =>
-  (from.length === 0 ||
-    from.some(({ ipBlock }) => ipBlock?.cidr.endsWith("/0") && !ipBlock.except)) &&
+  (from.length === 0 || from.some(isEveryone)) &&
   (given.length === 0 ||
     given.some(
       ({ port, endPort = port, protocol = "TCP" }) =>
@@ -141,8 +157,10 @@ export function networkPolicy(facts: CheckFacts): CheckAnswer {
   const open = policies.find(({ spec }) => spec?.ingress?.some(admitsAll));
   if (open !== undefined)
     return failed(
-      `NetworkPolicy ${open.metadata.name} lets everyone reach the members`,
-      toMend("name your clients in its ingress rules, as docs/security.md#network-policies says"),
+      `NetworkPolicy ${open.metadata.name} lets every namespace reach the members`,
+      toMend(
+        "name the namespaces of your clients and of the operator, as docs/security.md#network-policies says",
+      ),
     );
   if (policies.length > 0) return passed("a NetworkPolicy limits who reaches the members");
   const print = `helm template ${name} charts/etcd-cluster -n ${namespace} --set networkPolicy.enabled=true -s templates/network-policy.yaml`;

@@ -4,14 +4,12 @@ import {
   conditionOf,
   type EtcdBackupSchedule,
   firstLine,
-  isIdleWithCluster,
   isImporting,
   isStandby,
   manualRemedy,
   prefixed,
-  runbookOf,
-  scheduleProblems,
 } from "../../operator/types/index.ts";
+import { problemsOfSchedule } from "../status/problems.ts";
 import {
   type CheckAnswer,
   type CheckFacts,
@@ -27,10 +25,14 @@ import {
 
 const title = ({ metadata }: EtcdBackupSchedule): string => `schedule ${metadata.name}`;
 
-/** A volume, and a server behind a Service, are lost with their Kubernetes. */
-function isOutside({ spec: { destination } }: EtcdBackupSchedule): boolean {
+/**
+ * A volume, and a server behind a Service, are lost with their Kubernetes. SERVICE.NAMESPACE looks
+ * like a public name, so only the schedule's own namespace is recognised in it.
+ */
+function isOutside({ metadata, spec: { destination } }: EtcdBackupSchedule): boolean {
   const { endpoint = "" } = destination.s3 ?? destination.gcs ?? destination.azure ?? {};
-  return !destination.pvc && !/\.svc(\.|$)/.test(URL.parse(endpoint)?.hostname ?? "");
+  const service = new RegExp(`\\.svc(\\.|$)|^[-a-z0-9]+(\\.${metadata.namespace})?$`);
+  return !destination.pvc && !service.test(URL.parse(endpoint)?.hostname ?? "");
 }
 
 /** Judges the schedule that a disaster would rely on. `running` has it, and all that are not suspended. */
@@ -144,12 +146,11 @@ function readiness(schedule: EtcdBackupSchedule): CheckAnswer {
   const ready = conditionOf(schedule, "BackupReady");
   if (ready === undefined || ready.observedGeneration !== schedule.metadata.generation)
     return unknown(`the operator has not yet seen the spec of ${title(schedule)}`);
-  const problem = scheduleProblems(schedule).find((it) => !isIdleWithCluster(it));
+  const [problem] = problemsOfSchedule(schedule);
   const prefix = `${title(schedule)}: `;
   if (problem === undefined)
     return (ready.status === "True" ? passed : unknown)(prefix + firstLine(ready.message));
-  const runbook = runbookOf("schedule", problem.reason);
-  return failed(prefixed(prefix, problem.message), runbook && `See ${runbook}`);
+  return failed(prefixed(prefix, problem.message), problem.runbook && `See ${problem.runbook}`);
 }
 
 export const backupReady = ofSchedules((facts, main, running) => {

@@ -3,6 +3,7 @@ import { shellWord } from "../../lib/text/printable.ts";
 import {
   type Advice,
   advise,
+  type Deployment,
   type EtcdBackupSchedule,
   type EtcdCluster,
   type EtcdUser,
@@ -32,6 +33,8 @@ export type Source = keyof Lists | "status";
 
 export interface CheckFacts extends Lists {
   readonly cluster: EtcdCluster;
+  /** Empty if the user may not list them. */
+  readonly operators: readonly Deployment[];
   /** Why a list was not read, or why the status cannot be trusted. */
   readonly gaps: { readonly [S in Source]?: string | undefined };
   /** These begin a printed command. They have the user's context and the cluster's namespace. */

@@ -108,6 +108,7 @@ export async function readFacts(
     return {
       ...wide,
       cluster,
+      operators,
       schedules,
       users,
       pods: pods.filter(isMemberPod),

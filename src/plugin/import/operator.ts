@@ -36,21 +36,26 @@ export async function findOperators({ context, flags }: ImportDraft): Promise<Fo
       throw error;
     },
   );
-  const found = deployments.flatMap(({ metadata, spec }): FoundOperator[] => {
-    const { containers = [] } = spec?.template.spec ?? {};
-    const args = containers.find((it) => it.args?.[0] === "operator")?.args?.slice(1) ?? [];
-    const options = optionsIn(args);
-    const { watchNamespaces = [], confinement } = options ?? {};
-    if (watchNamespaces.length > 0 && !watchNamespaces.includes(context.namespace)) return [];
-    const isStated = options && args.some((it) => it.startsWith("--untrusted-namespaces"));
-    const allows = isStated ? (confinement ?? "Everything") : "Unknown";
-    return [{ namespace: metadata.namespace ?? "", allows }];
-  });
+  const found = operatorsOf(context.namespace, deployments);
   const given = flags["operator-namespace"];
   const namespace = given ?? usualNamespace;
   const there = found.filter((it) => it.namespace === namespace);
   if (there.length > 0) return there;
   return given === undefined && found.length > 0 ? found : [{ namespace, allows: "Unknown" }];
+}
+
+/** The operators among `deployments` that may serve this namespace. */
+export function operatorsOf(served: string, deployments: readonly Deployment[]): FoundOperator[] {
+  return deployments.flatMap(({ metadata, spec }): FoundOperator[] => {
+    const { containers = [] } = spec?.template.spec ?? {};
+    const args = containers.find((it) => it.args?.[0] === "operator")?.args?.slice(1) ?? [];
+    const options = optionsIn(args);
+    const { watchNamespaces = [], confinement } = options ?? {};
+    if (watchNamespaces.length > 0 && !watchNamespaces.includes(served)) return [];
+    const isStated = options && args.some((it) => it.startsWith("--untrusted-namespaces"));
+    const allows = isStated ? (confinement ?? "Everything") : "Unknown";
+    return [{ namespace: metadata.namespace ?? "", allows }];
+  });
 }
 
 /** Undefined if this plugin does not know one of the flags. */
