@@ -100,6 +100,23 @@ test("of several schedules, the one to a bucket needs the archive, and each need
   assert.deepEqual(judged("encryption", withSchedules(local, archive)), ["failed", { encryption }]);
 });
 
+test("a version that conflicts with the tag fails", () => {
+  const spec = { version: "0.16.0", image: { tag: "dev" } };
+  const problems = [{ reason: "VersionConflict", severity: "Warning", message: "m" }];
+  assert.deepEqual(judged("version", factsOf(spec, { ...formed, problems })), ["failed"]);
+});
+
+test("backup-ready names a failing archiver before a missing first backup", () => {
+  const failing = { status: "False", observedGeneration: 1 };
+  const conditions = [
+    { ...failing, type: "BackupReady", reason: "NeverBackedUp", message: "no backup yet" },
+    { ...failing, type: "Archiving", reason: "ArchiverFailing", message: "no answer" },
+  ];
+  const [, judge] = rules.find(([it]) => it === "backup-ready") ?? assert.fail();
+  const { message } = judge(withSchedules(schedule("n", { continuous: {} }, { conditions })));
+  assert.match(render(message), /^schedule n: no answer/);
+});
+
 test("a standby does not fail for having no members and no backup", () => {
   const waiting = {
     type: "BackupReady",

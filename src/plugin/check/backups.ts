@@ -9,7 +9,7 @@ import {
   manualRemedy,
   prefixed,
 } from "../../operator/types/index.ts";
-import { problemsOfSchedule } from "../status/problems.ts";
+import { problemsOfSchedule, worstFirst } from "../status/problems.ts";
 import {
   type CheckAnswer,
   type CheckFacts,
@@ -101,7 +101,9 @@ export const rpo = ofSchedules((facts, main) => {
   if (rpoSeconds !== undefined) return passed(`${title(main)} has rpoSeconds ${rpoSeconds}`);
   const mend = continuous
     ? run(patch(facts, main, { rpoSeconds: 50 + (continuous.intervalSeconds ?? 10) }))
-    : toMend("mend check continuous, or set rpoSeconds to more than the time between two backups");
+    : toMend(
+        "add spec.continuous and check again, or set rpoSeconds to more than the time between two backups",
+      );
   return failed(`${title(main)} has no limit for the writes that a disaster may lose`, mend);
 });
 
@@ -146,7 +148,7 @@ function readiness(schedule: EtcdBackupSchedule): CheckAnswer {
   const ready = conditionOf(schedule, "BackupReady");
   if (ready === undefined || ready.observedGeneration !== schedule.metadata.generation)
     return unknown(`the operator has not yet seen the spec of ${title(schedule)}`);
-  const [problem] = problemsOfSchedule(schedule);
+  const [problem] = worstFirst(problemsOfSchedule(schedule));
   const prefix = `${title(schedule)}: `;
   if (problem === undefined)
     return (ready.status === "True" ? passed : unknown)(prefix + firstLine(ready.message));

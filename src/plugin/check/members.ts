@@ -15,6 +15,8 @@ import {
   advise,
   conditionOf,
   hasOwnData,
+  hasReason,
+  isHibernated,
   type KubeObject,
   lifeOf,
   manualRemedy,
@@ -114,7 +116,9 @@ export function placement(facts: CheckFacts): CheckAnswer {
   const gap = unknownWithout(facts, "status", "pods");
   if (gap !== undefined) return gap;
   const nodes = pods.flatMap(({ spec }) => spec?.nodeName ?? []);
-  if (nodes.length < Math.max(3, cluster.spec.replicas))
+  if (isHibernated(cluster)) return unknown("the cluster is hibernated");
+  if (cluster.spec.replicas < 3) return unknown("the cluster has fewer than three members");
+  if (nodes.length < cluster.spec.replicas)
     return unknown(`only ${nodes.length} of the members are on a node`);
   // The operator reports no concentration while Kubernetes has only one node.
   return new Set(nodes).size === 1
@@ -124,6 +128,8 @@ export function placement(facts: CheckFacts): CheckAnswer {
 
 export function version(facts: CheckFacts): CheckAnswer {
   const { spec, status } = facts.cluster;
+  const conflict = status?.problems?.find((it) => hasReason(it, "VersionConflict"));
+  if (conflict !== undefined) return unknownWithout(facts, "status") ?? failed(conflict.message);
   const named = spec.image?.digest ?? spec.image?.tag ?? spec.version;
   if (named !== undefined && named !== "latest") return passed(`the spec names ${named}`);
   const summary = "the spec names no version, so a new cluster could get another";

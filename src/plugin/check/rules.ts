@@ -12,7 +12,7 @@ export const rules: readonly Rule[] = [
   ["replicas", members.replicas, "There are three or five members."],
   ["zones", members.zones, "A required spread keeps the members in different zones, and its [`minDomains`](platforms.md#node-autoscalers) covers those zones."],
   ["placement", members.placement, "The members are on several nodes, and are not [`Concentrated`](runbooks/concentrated.md)."],
-  ["version", members.version, "The spec names a version, a tag or a digest, so that a cluster that you create again runs the same."],
+  ["version", members.version, "The spec names a version, a tag or a digest, so that a cluster that you create again runs the same. They do not [conflict](runbooks/version-conflict.md)."],
   ["disk", members.disk, "The volumes have [five times the quota](sizing.md#disk)."],
   ["memory", members.memory, "The memory request [equals the limit](sizing.md#defaults), and there is no CPU limit."],
   ["priority", members.priority, "The members have a [priority class](platforms.md#priority-classes) that exists."],

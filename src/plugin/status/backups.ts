@@ -123,7 +123,7 @@ function backupText(backup: EtcdBackup, { schedules }: ClusterView, nowMs: numbe
     metadata.creationTimestamp && `begun ${age(metadata.creationTimestamp, nowMs)} ago`,
     size(status?.artifact?.sizeBytes),
   ];
-  return `${metadata.name}: ${facts.filter(Boolean).join(", ")}`;
+  return `${metadata.name}: ${[...new Set(facts)].filter(Boolean).join(", ")}`;
 }
 
 function backupTable(view: ClusterView, nowMs: number): string {

@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { Model, report } from "./search.ts";
 
 /** Each has broken a rule before. */
-const regressions = [16, 25, 29, 36, 44, 315665002, 298858937, 1747064234, 93350200, 1244749819];
+const regressions = [
+  16, 25, 29, 36, 44, 315665002, 298858937, 1747064234, 93350200, 1244749819, 731934036,
+];
 const seeds = [...Array.from({ length: 12 }, (_, at) => at + 1), ...regressions];
 
 test("the same files bring back the newest data or stop, as the status has said", async () => {

@@ -60,6 +60,11 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
         const times = named.filter((it) => it.storage === storage).map((it) => it.storedMs);
         return times.length > 0 && Math.max(...times) < sinceMs;
       }),
+      // No report of the cluster's own backups covers that storage.
+      "a deleted key in no schedule's storage":
+        location?.key !== undefined &&
+        !schedules.some((it) => uriOf(it.destination) === uriOf(location)) &&
+        !checks.storages.present.some((it) => it.key === location.key),
       // Nothing shows whether the annotation is in Git.
       "a consent that still fits": checks.consentsFor(owner).length > 0,
       // The status counts a volume as lost with its namespace.

@@ -57,7 +57,7 @@ export function surveyLater(facts: Facts): Plan | undefined {
 }
 
 export function stuckSearch(facts: Facts): FoundProblem | undefined {
-  const summary = "this cluster serves, and cannot look for earlier data in a storage";
+  const summary = "this cluster has started, and cannot look for earlier data in a storage";
   const found = unreadable(facts, laterFindings(facts), summary, "To end this warning");
   return found && { reason: "SearchStuck", ...found };
 }
