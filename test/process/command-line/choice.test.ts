@@ -29,7 +29,10 @@ test("an emptied cluster with a fixed lineage deletes nothing, and a restore ref
   const { message, reason } = await dryRun(site, "--lineage=orders", 3);
   assert.deepEqual([outlook, reason], ["Other", "AmbiguousSource"]);
   for (const text of [warning, message])
-    assert.match(text, new RegExp(` --key=${key} .*revision 2 .* 1 key, at \\S+[;.] --key=.* 0 keys`));
+    assert.match(
+      text,
+      new RegExp(` --key=${key} .*revision 2 .* 1 key, at \\S+[;.] --key=.* 0 keys`),
+    );
   assert.deepEqual(await revisionsIn(site), [2, 1]);
   const [good, emptied] = await backupsOf(site);
   assert.deepEqual([good?.keys, emptied?.keys, good?.id === emptied?.id], [1, 0, false]);
