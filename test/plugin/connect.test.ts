@@ -193,6 +193,6 @@ test("a command names its context before its first request, unless it only reads
   }
   assert.equal(
     silent.join(", "),
-    "status, plan, logs, users, report, version, history, diff, du, export, top, cap list, quota list",
+    "status, check, plan, logs, users, report, version, history, diff, du, export, top, cap list, quota list",
   );
 });
