@@ -14,6 +14,7 @@ import type {
   EtcdClusterStatus,
   RestoreSource,
   StoredStatus,
+  Transition,
 } from "../../../src/operator/types/index.ts";
 import { ago, cluster, schedule } from "../backup/records.ts";
 import { checkMessage } from "../status/message-rules.ts";
@@ -86,6 +87,12 @@ const second = (hours: number, spec: Partial<EtcdBackupScheduleSpec> = {}) =>
     { time: ago(hours), revision: 12 - hours },
     "second",
   );
+const inPlace = {
+  kind: "Restore",
+  request: "shop/undo/uid-1",
+  phase: "Completed",
+  phases: [{ phase: "Completed", startTime: ago(1) }],
+} as Transition;
 const moved = nightly({ destination: bucket("new") }, { folder: "s3://b/p/shop/demo" });
 const withLogin = {
   destination: { s3: { ...bucket("p").s3, credentialsSecretRef: { name: "s3" } } },
@@ -169,6 +176,10 @@ const cases: Record<string, readonly [Case, string]> = {
   "the newest backup's key": [
     { spec: from({ location: { ...bucket("p"), key } }) },
     "Newest problem",
+  ],
+  "that key after a restore in place, whose safety backup is newer": [
+    { spec: from({ location: { ...bucket("p"), key } }), status: { transition: inPlace } },
+    leftover,
   ],
   "a history": [{ spec: from({ history: "h0" }), schedules: [archiving()] }, leftover],
   "a target": [{ spec: from({ targetTime: ago(9) }), schedules: [archiving()] }, leftover],

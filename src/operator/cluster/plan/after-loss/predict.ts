@@ -9,7 +9,14 @@ import { leftoverImport, leftoverSource, leftoverStandby } from "./leftovers.ts"
 import { obstacleOf, refusedServiceType } from "./obstacles.ts";
 import { newestIn, older, waits } from "./outcomes.ts";
 import { identityFor, isPinned, namesNothing, namesUnknownData, takenStates } from "./source.ts";
-import { folderOf, hasAllOf, hasBucket, type KnownState, knownStates } from "./states.ts";
+import {
+  folderOf,
+  hasAllOf,
+  hasBucket,
+  type KnownState,
+  knownStates,
+  precedesRestore,
+} from "./states.ts";
 import type { LossFacts, Prediction } from "./types.ts";
 import { secondCluster, unusable } from "./usable.ts";
 
@@ -64,7 +71,8 @@ function ofRestore(
   );
   const [first] = taken;
   const isAhead = first && guarded && readable.indexOf(first) < readable.indexOf(guarded);
-  if (guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded)))
+  const isBehind = guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded));
+  if (isBehind || (isPinned(restore) && guarded && precedesRestore(facts, guarded)))
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
   const named = older(
     "LeftoverSource",
@@ -102,7 +110,10 @@ function withoutState(facts: LossFacts, startsEmpty: boolean): Prediction {
 }
 
 function whyNoState(facts: LossFacts): [NonNullable<Prediction["reason"]>, string] {
-  if (facts.schedules.length === 0) return ["NoSchedule", "it has no schedule"];
+  if (facts.schedules.length === 0)
+    return facts.cluster.spec.bootstrap?.restore?.source.location
+      ? ["NoSchedule", "it has no schedule, and no backup is known in its source's location"]
+      : ["NoSchedule", "it has no schedule"];
   if (!hasBucket(facts))
     return ["OnlyVolumes", "its backups are on volumes, which are deleted with the namespace"];
   return facts.schedules.some((it) => it.status?.stored)
