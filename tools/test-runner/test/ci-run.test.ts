@@ -15,7 +15,7 @@ interface Outcome {
 }
 
 /** `quick` and `rest` are the shell commands that stand in for the two runs. */
-async function runCi(quick: string, rest: string): Promise<Outcome> {
+async function runCi(quick: string, rest: string, seconds = 0): Promise<Outcome> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "quoin-ci-"));
   const npm = `#!/bin/sh
     case "$CI $*" in
@@ -24,7 +24,8 @@ async function runCi(quick: string, rest: string): Promise<Outcome> {
       *) exit 2 ;;
     esac`;
   writeFileSync(join(folder.path, "npm"), npm, { mode: 0o755 });
-  const env = { PATH: folder.path + delimiter + process.env["PATH"] };
+  // Bash counts on from the SECONDS of its environment.
+  const env = { PATH: folder.path + delimiter + process.env["PATH"], SECONDS: `${seconds}` };
   const child = spawn("bash", [join(root, ".ci/run")], { env });
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -64,4 +65,19 @@ test("a signal stops the first run, which still reports, and the second does not
     code: 1,
     lines: ["stop me", "failed:  a test", "10 passed, 1 failed, 2 skipped"],
   });
+});
+
+test("a run is stopped when the budget is used up, and the second does not start", async () => {
+  assert.deepEqual(await runCi("exec sleep 600", passes, 85 * 60), {
+    code: 1,
+    lines: ["failed:  npm test: the 85 minutes are over", "0 passed, 1 failed, 0 skipped"],
+  });
+});
+
+test("a line that arrives in parts stays whole", async () => {
+  const { lines } = await runCi(
+    "printf '3 passed, '; sleep 1.5; printf '0 failed, 0 skipped'",
+    passes,
+  );
+  assert.deepEqual(lines, ["progress", "6 passed, 0 failed, 0 skipped"]);
 });
