@@ -328,3 +328,30 @@ test("a schedule copies only the final backups of its own cluster, storage and t
   );
   assert.deepEqual(finalAndSafety, backups.slice(0, 1));
 });
+
+test("one list of pods shows who holds each of a schedule's volumes", async () => {
+  const stranded = (claimName: string) => ({
+    metadata: { name: `on-${claimName}`, deletionTimestamp: ago(1) },
+    spec: {
+      nodeName: "dead",
+      containers: [{ name: "quoin", volumeMounts: [{ name: "v" }] }],
+      volumes: [{ name: "v", persistentVolumeClaim: { claimName } }],
+    },
+    status: { phase: "Running" },
+  });
+  let podLists = 0;
+  const list = async (it: Resource) => {
+    if (it !== resources.pods) return { items: [] };
+    podLists++;
+    return { items: [stranded("second"), stranded("first")] };
+  };
+  const api = { get: async () => undefined, list } as unknown as KubeApi;
+  const { signal } = new AbortController();
+  const on = (claimName: string) => ({ destination: { pvc: { claimName } } });
+  const { holder, copyHolder } = await observeSchedule(
+    schedule({ ...on("first"), copy: on("second") }),
+    { api, live: api, memory: {}, defaultImage: "", nowMs, signal },
+  );
+  assert.deepEqual([holder?.name, copyHolder?.name], ["on-first", "on-second"]);
+  assert.equal(podLists, 1);
+});

@@ -21,24 +21,27 @@ interface VolumeContext {
 }
 
 /**
- * The stranded pod that holds the storage's volume. A ReadWriteMany volume is never held, because it
- * is made for writers on several nodes. An archiver's pod holds none, because its Deployment starts
- * the next one in any case.
+ * For each storage, the stranded pod that holds its volume. A ReadWriteMany volume is never held,
+ * because it is made for writers on several nodes. An archiver's pod holds none, because its
+ * Deployment starts the next one in any case.
  */
-export async function findHolder(
+export async function findHolders(
   namespace: string | undefined,
-  storage: BackupDestination | undefined,
+  storages: readonly (BackupDestination | undefined)[],
   { api, live, nowMs, signal }: VolumeContext,
-): Promise<StrandedPod | undefined> {
-  const claim = storage?.pvc?.claimName;
-  if (claim === undefined) return undefined;
+): Promise<(StrandedPod | undefined)[]> {
+  const claims = storages.map((it) => it?.pvc?.claimName);
   const options = { namespace, labelSelector: labelBackupOf, signal };
-  const holder = (await api.list<Pod>(resources.pods, options)).items
-    .filter((pod) => labelOf(pod, labelComponent) !== componentArchiver)
-    .filter((pod) => writtenClaims(pod).includes(claim))
-    .map((pod) => strandedPod(pod, nowMs))
-    .find(Boolean);
-  if (holder === undefined) return undefined;
-  const volume = await orUndefined(live.get<Volume>(resources.volumes, namespace, claim, signal));
-  return volume?.spec?.accessModes?.includes("ReadWriteMany") ? undefined : holder;
+  const pods = claims.some(Boolean) ? (await api.list<Pod>(resources.pods, options)).items : [];
+  return Array.fromAsync(claims, async (claim) => {
+    if (claim === undefined) return undefined;
+    const holder = pods
+      .filter((pod) => labelOf(pod, labelComponent) !== componentArchiver)
+      .filter((pod) => writtenClaims(pod).includes(claim))
+      .map((pod) => strandedPod(pod, nowMs))
+      .find(Boolean);
+    if (holder === undefined) return undefined;
+    const volume = await orUndefined(live.get<Volume>(resources.volumes, namespace, claim, signal));
+    return volume?.spec?.accessModes?.includes("ReadWriteMany") ? undefined : holder;
+  });
 }
