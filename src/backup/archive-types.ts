@@ -37,14 +37,20 @@ export interface TimeRange {
   readonly to: string;
 }
 
+/** Why a time cannot be restored, in the words of the list of backups, of Events and of the plugin. */
+export const gapCauses = {
+  /** The members no longer had the log. */
+  FellBehind: "the archiver fell behind",
+  /** By a restore or a recovery. A handover has this cause too. */
+  Replaced: "the cluster's data was replaced",
+  /** That begins a new history. */
+  EncryptionChanged: "encryption was switched on or off",
+  Missing: "a segment or a base is not in the storage",
+} as const;
+
 /** A time that cannot be restored. */
 export interface Gap extends TimeRange {
-  /**
-   * FellBehind: the members no longer had the log. Replaced: a restore or a recovery replaced the
-   * cluster's data. EncryptionChanged: encryption was switched on or off, which begins a new
-   * history. Missing: a segment or a base is not in the storage.
-   */
-  readonly cause: "FellBehind" | "Replaced" | "EncryptionChanged" | "Missing";
+  readonly cause: keyof typeof gapCauses;
 }
 
 /** Whether the gap follows from what the user has asked for. It then raises no alert. */

@@ -5,7 +5,7 @@
 
 import { binarySize } from "../../lib/text/sizes.ts";
 import { table } from "../../lib/text/table.ts";
-import type { Gap } from "../archive-types.ts";
+import { type Gap, gapCauses } from "../archive-types.ts";
 import type { TimeLine } from "../choice/time-line.ts";
 import type { Lock, PassedVerification } from "../types.ts";
 
@@ -113,14 +113,6 @@ function stateOf({ state, verified, hidden, possiblyStale, extra }: ListedBackup
 
 const barWidth = 72;
 
-const gapCauses = {
-  FellBehind: "the archiver fell behind",
-  Replaced: "the cluster's data was replaced",
-  EncryptionChanged: "encryption was switched on or off",
-  HandedOver: "the cluster handed over, and no write was lost",
-  Missing: "a segment or a base is missing",
-} as const;
-
 function drawn(archive: ListedArchive): string {
   const { cluster, lineage, windows, gaps, proven, proofProblem, logBytes } = archive;
   const title = printable(
@@ -137,7 +129,7 @@ function drawn(archive: ListedArchive): string {
       gap.from,
       gap.to,
       "Gap",
-      gapCauses[gap.handedOver ? "HandedOver" : gap.cause],
+      gap.handedOver ? "the cluster handed over, and no write was lost" : gapCauses[gap.cause],
     ]),
     ...(proven
       ? [[proven.from, proven.to, "Proven", `the last replay took ${proven.restoreSeconds}s`]]

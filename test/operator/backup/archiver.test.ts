@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
-import { type ArchiverStatus, archiverStatusMessage } from "../../../src/backup/index.ts";
+import {
+  type ArchiverStatus,
+  archiverStatusMessage,
+  formatListing,
+  type ListedArchive,
+} from "../../../src/backup/index.ts";
 import { createBackupMetrics, showSchedule } from "../../../src/operator/backup/metrics.ts";
 import { archiverSecrets, buildArchiver } from "../../../src/operator/backup/objects/archiver.ts";
 import { buildCronJob } from "../../../src/operator/backup/objects/cron-job.ts";
@@ -24,6 +29,7 @@ import {
   type EtcdBackupStatus,
   type EtcdCluster,
   isSameButArchive,
+  render,
   resources,
 } from "../../../src/operator/types/index.ts";
 import { planSchedule } from "../status/checked-plans.ts";
@@ -354,6 +360,19 @@ test("a gap and a failed proof each cause one Event", () => {
     { type: "Warning", reason: "ProofFailed" },
   ]);
   assert.equal(planSchedule(following(faulty, faulty)).archiveNotices, undefined);
+});
+
+test("a gap's Event gives the cause in the words of the list of backups", () => {
+  for (const cause of ["FellBehind", "Replaced", "EncryptionChanged", "Missing"] as const) {
+    const gap = { from: before(900), to: before(800), cause };
+    const windows = [{ from: before(800), to: before(0), bases: [] }];
+    const archive = { windows, gaps: [gap], logBytes: 0 } as unknown as ListedArchive;
+    const [, listed = "no row"] = formatListing([], "table", [archive]).match(/ Gap +(.*)/) ?? [];
+    const plan = planSchedule(following(reporting(report()), reporting(report({ gaps: [gap] }))));
+    const message = render(plan.archiveNotices?.[0]?.message ?? "");
+    assert.ok(message.endsWith(listed), `${message}; ${listed}`);
+    assert.equal(message.includes("handed over"), cause === "Replaced");
+  }
 });
 
 test("the log's newest status counts, without the fields that the CRD would refuse", () => {

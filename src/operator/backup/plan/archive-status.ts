@@ -7,7 +7,7 @@
  */
 import {
   type ArchiverStatus,
-  type Gap,
+  gapCauses,
   isExpectedGap,
   type NewestEpoch,
 } from "../../../backup/index.ts";
@@ -163,12 +163,8 @@ const noReport: ArchiverStatus = { state: "Starting" };
 
 const msOf = (time = ""): number => Date.parse(time);
 
-const causes: Readonly<Record<Gap["cause"], string>> = {
-  FellBehind: "the members no longer had the log",
-  Replaced: "the cluster handed over, or a restore or a recovery replaced the cluster's data",
-  EncryptionChanged: "encryption was switched on or off",
-  Missing: "a segment or a base is not in the storage",
-};
+/** An archiver's report does not tell a handover from a replacement. */
+const causes = { ...gapCauses, Replaced: `the cluster handed over, or ${gapCauses.Replaced}` };
 
 /** An Event for each gap and each failed proof that `old` does not have yet. */
 export function archiveNotices(now: ArchiveStatus = {}, old: ArchiveStatus = {}): BackupNotice[] {
