@@ -311,7 +311,6 @@ test("a missing permission or operator gives unknown, and no failure", { skip },
     "memory",
     "compaction",
     "after-loss",
-    "allow-lists",
     "tls",
     "auth",
   ];

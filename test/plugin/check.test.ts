@@ -2,11 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelZone } from "../../src/operator/cluster/objects/index.ts";
-import { render } from "../../src/operator/types/index.ts";
-import type { CheckFacts } from "../../src/plugin/check/facts.ts";
+import {
+  labelCluster,
+  labelComponent,
+  labelZone,
+} from "../../src/operator/cluster/objects/index.ts";
+import { KubeError, type Resource } from "../../src/operator/runtime/index.ts";
+import { type EtcdCluster, render } from "../../src/operator/types/index.ts";
+import type { CheckAnswer, CheckFacts } from "../../src/plugin/check/facts.ts";
+import { readFacts } from "../../src/plugin/check/read.ts";
 import { rules } from "../../src/plugin/check/rules.ts";
 import { keptSecrets } from "../../src/plugin/check/secrets.ts";
+import type { CommandContext } from "../../src/plugin/context.ts";
 
 const object = (kind: string, name: string, spec: object, status?: object) => ({
   kind,
@@ -35,10 +42,14 @@ const factsOf = (spec: object, status: object = formed, lists: object = {}): Che
     ...lists,
   }) as unknown as CheckFacts;
 
+function answerOf(name: string, facts: CheckFacts): CheckAnswer {
+  const [, judge] = rules.find(([it]) => it === name) ?? assert.fail(name);
+  return judge(facts);
+}
+
 /** The result, and the spec of the patch that a user could paste. */
 function judged(name: string, facts: CheckFacts): [result: string, spec?: object] {
-  const [, judge] = rules.find(([it]) => it === name) ?? assert.fail(name);
-  const { result, message } = judge(facts);
+  const { result, message } = answerOf(name, facts);
   const [, patch] =
     render(message).match(/kubectl --context=east -n shop patch .* -p '(.*)'$/) ?? [];
   return patch === undefined ? [result] : [result, JSON.parse(patch).spec];
@@ -112,8 +123,8 @@ test("backup-ready names a failing archiver before a missing first backup", () =
     { ...failing, type: "BackupReady", reason: "NeverBackedUp", message: "no backup yet" },
     { ...failing, type: "Archiving", reason: "ArchiverFailing", message: "no answer" },
   ];
-  const [, judge] = rules.find(([it]) => it === "backup-ready") ?? assert.fail();
-  const { message } = judge(withSchedules(schedule("n", { continuous: {} }, { conditions })));
+  const facts = withSchedules(schedule("n", { continuous: {} }, { conditions }));
+  const { message } = answerOf("backup-ready", facts);
   assert.match(render(message), /^schedule n: no answer/);
 });
 
@@ -177,12 +188,13 @@ test("a policy that admits everyone to a port with data limits nothing", () => {
   assert.equal(withRule({ from: [{ namespaceSelector }] }), "passed");
 });
 
-test("a Service's short name is no bucket outside Kubernetes", () => {
+test("a Service's short name or a loopback address is no bucket outside Kubernetes", () => {
   const resultOf = (endpoint: string) =>
     judged("bucket", withSchedules(schedule("n", { destination: { s3: { endpoint } } })))[0];
-  for (const host of ["minio", "minio.shop", "minio.s3.svc.cluster.local"])
+  const sidecars = ["localhost", "127.0.0.1", "127.1", "0.0.0.0", "[::1]"];
+  for (const host of ["minio", "minio.shop", "minio.s3.svc.cluster.local", ...sidecars])
     assert.equal(resultOf(`http://${host}:9000`), "failed", host);
-  for (const host of ["s3.example.com", "192.0.2.1", "[2001:db8::1]"])
+  for (const host of ["s3.example.com", "127.example.com", "192.0.2.1", "[2001:db8::1]"])
     assert.equal(resultOf(`https://${host}`), "passed", host);
 });
 
@@ -201,15 +213,66 @@ test("backups are not ready while the status names a problem of their archive", 
   assert.equal(resultOf({ gaps: [{ cause: "Missing", from: "a", to: "b" }] }), "failed");
 });
 
-test("the allow lists fail if the cluster's operator has them switched off", () => {
-  const resultOf = (...flags: string[]) => {
-    const template = { spec: { containers: [{ args: ["operator", ...flags] }] } };
-    const operators = [object("Deployment", "quoin-operator", { template })];
-    return judged("allow-lists", factsOf({}, formed, { operators }))[0];
+const operatorWith = (...flags: string[]) => {
+  const template = { spec: { containers: [{ args: ["operator", ...flags] }] } };
+  return object("Deployment", "quoin-operator", { template }, { readyReplicas: 1 });
+};
+
+test("the allow lists pass only if the cluster's operator is seen to have them on", () => {
+  const resultOf = (...operators: object[]) =>
+    judged("allow-lists", factsOf({}, formed, { operators }))[0];
+  const on = operatorWith("--untrusted-namespaces=true");
+  const elsewhere = operatorWith("--untrusted-namespaces=false", "--watch-namespaces=other");
+  assert.equal(resultOf(on), "passed");
+  assert.equal(resultOf(on, elsewhere), "passed");
+  assert.equal(resultOf(on, operatorWith("--untrusted-namespaces=false")), "failed");
+  assert.equal(resultOf(), "unknown");
+  assert.equal(resultOf(elsewhere), "unknown");
+  assert.equal(resultOf(operatorWith()), "unknown", "the default depends on the version");
+});
+
+/** Reads the facts of clusters named NAMESPACE/NAME from `objects`. The user may not list `denied`. */
+async function read(names: string[], objects: { kind: string }[], denied?: string) {
+  const listed: string[] = [];
+  const list = async ({ kind }: Resource, { namespace = "all" }: { namespace?: string }) => {
+    listed.push(`${kind} in ${namespace}`);
+    if (kind === denied) throw new KubeError(403, "Forbidden", "forbidden");
+    return { items: objects.filter((it) => it.kind === kind) };
   };
-  assert.equal(resultOf("--untrusted-namespaces=true"), "passed");
-  assert.equal(resultOf("--untrusted-namespaces=false"), "failed");
-  assert.equal(resultOf("--untrusted-namespaces=false", "--watch-namespaces=other"), "passed");
+  const clusters = names.map((it) => {
+    const [namespace, name] = it.split("/");
+    const { cluster } = factsOf({}, { ...formed, observedGeneration: 1 });
+    return { ...cluster, metadata: { ...cluster.metadata, namespace, name } } as EtcdCluster;
+  });
+  const context = { api: { list } } as unknown as CommandContext;
+  return { facts: await readFacts(clusters, context), listed };
+}
+
+test("a user who may not see the operator gets what the status shows", async () => {
+  const operators = [operatorWith("--untrusted-namespaces=false")];
+  const [facts = assert.fail()] = (await read(["shop/a"], operators, "Deployment")).facts;
+  assert.deepEqual(answerOf("allow-lists", facts), {
+    result: "unknown",
+    message: "you may not list deployments",
+  });
+  assert.equal(facts.gaps.status, undefined);
+  const { cluster } = factsOf({ clientService: { type: "NodePort" } });
+  assert.deepEqual(judged("allow-lists", { ...facts, cluster }), ["failed"], "it has no grant");
+});
+
+test("the clusters of a namespace share its lists, and each gets its own objects", async () => {
+  const labels = { [labelCluster]: "b", [labelComponent]: "member" };
+  const pod = { kind: "Pod", metadata: { name: "b-1", namespace: "shop", labels } };
+  const objects = [pod, schedule("n", { clusterRef: { name: "a" } })];
+  const { facts, listed } = await read(["shop/a", "shop/b", "web/c"], objects);
+  assert.deepEqual(listed, [...new Set(listed)]);
+  assert.ok(listed.includes("EtcdBackupSchedule in web"));
+  const counts = facts.map(({ schedules, pods }) => [schedules.length, pods.length]);
+  assert.deepEqual(counts, [
+    [1, 0],
+    [0, 1],
+    [0, 0],
+  ]);
 });
 
 test("the Secrets to keep are all that the specs name, and the CA", () => {

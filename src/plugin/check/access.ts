@@ -52,11 +52,10 @@ export function allowed(facts: CheckFacts): CheckAnswer {
       "If only Kubernetes' administrators write Quoin's resources, use --skip=allow-lists",
       toMend("switch the lists on, as docs/security.md#untrusted-namespaces says"),
     );
-  const { grants = [], problems = [] } = facts.cluster.status ?? {};
   const wanted = grantsInSpec(facts.cluster);
-  if (wanted.length === 0) return passed("the spec needs no ClusterIssuer and no Service type");
-  const gap = unknownWithout(facts, "status");
-  if (gap !== undefined) return gap;
+  const gap = wanted.length > 0 && unknownWithout(facts, "status");
+  if (gap) return gap;
+  const { grants = [], problems = [] } = facts.cluster.status ?? {};
   const refused = wanted.find((grant) => !grants.some((it) => isDeepStrictEqual(it, grant)));
   if (refused !== undefined)
     return failed(
@@ -64,9 +63,13 @@ export function allowed(facts: CheckFacts): CheckAnswer {
       toMend(listingAdvice(refused)),
     );
   const unlisted = problems.find(({ reason }) => reason === "ManifestNotAllowed");
-  return unlisted
-    ? failed(unlisted.message)
-    : passed("the operator allows the issuers and Service types");
+  if (unlisted && wanted.length > 0) return failed(unlisted.message);
+  // The status looks the same if the lists are off, so only the operator's flags can give a pass.
+  if (operators.length === 0)
+    return unknown(facts.gaps.operators ?? "no operator's Deployment was found for the namespace");
+  return operators.some((it) => it.allows === "Unknown")
+    ? unknown("the operator's flags do not show whether the lists are on")
+    : passed("the lists are on, and allow the cluster's issuers and Service types");
 }
 
 /** Reads the status, because a port that was switched to TLS may accept plain text although the spec does not say so. */

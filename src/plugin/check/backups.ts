@@ -26,13 +26,15 @@ import {
 const title = ({ metadata }: EtcdBackupSchedule): string => `schedule ${metadata.name}`;
 
 /**
- * A volume, and a server behind a Service, are lost with their Kubernetes. SERVICE.NAMESPACE looks
- * like a public name, so only the schedule's own namespace is recognised in it.
+ * A volume, a sidecar and a server behind a Service are lost with their Kubernetes. SERVICE.NAMESPACE
+ * looks like a public name, so only the schedule's own namespace is recognised in it.
  */
 function isOutside({ metadata, spec: { destination } }: EtcdBackupSchedule): boolean {
   const { endpoint = "" } = destination.s3 ?? destination.gcs ?? destination.azure ?? {};
   const service = new RegExp(`\\.svc(\\.|$)|^[-a-z0-9]+(\\.${metadata.namespace})?$`);
-  return !destination.pvc && !service.test(URL.parse(endpoint)?.hostname ?? "");
+  const loopback = /^(127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/;
+  const host = URL.parse(endpoint)?.hostname ?? "";
+  return !destination.pvc && !service.test(host) && !loopback.test(host);
 }
 
 /** Judges the schedule that a disaster would rely on. `running` has it, and all that are not suspended. */

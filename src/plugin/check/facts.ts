@@ -27,14 +27,13 @@ export interface Lists {
   readonly priorityClasses: readonly KubeObject[];
   readonly admissionPolicies: readonly KubeObject[];
   readonly admissionBindings: readonly KubeObject[];
+  readonly operators: readonly Deployment[];
 }
 
 export type Source = keyof Lists | "status";
 
 export interface CheckFacts extends Lists {
   readonly cluster: EtcdCluster;
-  /** Empty if the user may not list them. */
-  readonly operators: readonly Deployment[];
   /** Why a list was not read, or why the status cannot be trusted. */
   readonly gaps: { readonly [S in Source]?: string | undefined };
   /** These begin a printed command. They have the user's context and the cluster's namespace. */

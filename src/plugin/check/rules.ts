@@ -17,7 +17,7 @@ export const rules: readonly Rule[] = [
   ["memory", members.memory, "The memory request [equals the limit](sizing.md#defaults), and there is no CPU limit."],
   ["priority", members.priority, "The members have a [priority class](platforms.md#priority-classes) that exists."],
   ["compaction", members.compaction, "The members [compact old revisions](operations.md#compaction-and-quota). Skip it if kube-apiserver does that."],
-  ["bucket", backups.bucket, "A [schedule](backup-and-disaster.md#schedule-backups) writes to a bucket, and not to a volume or a Service's name."],
+  ["bucket", backups.bucket, "A [schedule](backup-and-disaster.md#schedule-backups) writes to a bucket, and not to a volume, a Service's name or a loopback address."],
   ["continuous", backups.continuous, "That schedule [archives the log](continuous-backup.md)."],
   ["verify", backups.verify, "That schedule has `verify: Restore`."],
   ["rpo", backups.rpo, "That schedule has `rpoSeconds`."],
