@@ -11,7 +11,7 @@ import { KubeError, type Resource } from "../../src/operator/runtime/index.ts";
 import { type EtcdCluster, render } from "../../src/operator/types/index.ts";
 import type { CheckAnswer, CheckFacts } from "../../src/plugin/check/facts.ts";
 import { readFacts } from "../../src/plugin/check/read.ts";
-import { rules } from "../../src/plugin/check/rules.ts";
+import { answer, rules } from "../../src/plugin/check/rules.ts";
 import { keptSecrets } from "../../src/plugin/check/secrets.ts";
 import type { CommandContext } from "../../src/plugin/context.ts";
 
@@ -42,10 +42,8 @@ const factsOf = (spec: object, status: object = formed, lists: object = {}): Che
     ...lists,
   }) as unknown as CheckFacts;
 
-function answerOf(name: string, facts: CheckFacts): CheckAnswer {
-  const [, judge] = rules.find(([it]) => it === name) ?? assert.fail(name);
-  return judge(facts);
-}
+const answerOf = (name: string, facts: CheckFacts): CheckAnswer =>
+  answer(rules.find(([it]) => it === name) ?? assert.fail(name), facts);
 
 /** The result, and the spec of the patch that a user could paste. */
 function judged(name: string, facts: CheckFacts): [result: string, spec?: object] {
@@ -258,6 +256,19 @@ test("a user who may not see the operator gets what the status shows", async () 
   assert.equal(facts.gaps.status, undefined);
   const { cluster } = factsOf({ clientService: { type: "NodePort" } });
   assert.deepEqual(judged("allow-lists", { ...facts, cluster }), ["failed"], "it has no grant");
+});
+
+test("a gap leaves the answers that do not depend on it", () => {
+  const sources = ["status", "schedules", "pods", "nodes", "networkPolicies", "operators"];
+  const gaps = Object.fromEntries([...sources, "priorityClasses"].map((it) => [it, "gap"]));
+  const facts = factsOf({}, formed, { gaps });
+  const known = rules.map(([name]) => name).filter((it) => answerOf(it, facts).message !== "gap");
+  assert.deepEqual(known, ["replicas", "version", "priority", "compaction", "deletion-protection"]);
+  const conditions = [{ type: "Concentrated", status: "True", message: "m" }];
+  const withoutPods = (status: object) =>
+    judged("placement", factsOf({}, status, { gaps: { pods: "gap" } }));
+  assert.deepEqual(withoutPods({ conditions }), ["failed"]);
+  assert.deepEqual(withoutPods(formed), ["unknown"]);
 });
 
 test("the clusters of a namespace share its lists, and each gets its own objects", async () => {

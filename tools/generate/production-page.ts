@@ -8,7 +8,7 @@ import { root } from "./read-crds.ts";
 export const productionPagePath = "docs/production.md";
 
 export function productionPage(): string {
-  const rows = rules.map(([name, , passesIf]) => `| \`${name}\` | ${passesIf} |\n`);
+  const rows = rules.map(([name, , , passesIf]) => `| \`${name}\` | ${passesIf} |\n`);
   const table = `\n| Check | It passes if |\n| --- | --- |\n${rows.join("")}\n`;
   const page = readFileSync(join(root, productionPagePath), "utf8");
   return page.replace(/(?<=<!-- checks: begin.*-->\n)[\s\S]*(?=<!-- checks: end -->)/, () => table);

@@ -28,7 +28,6 @@ import {
   run,
   toMend,
   unknown,
-  unknownWithout,
 } from "./facts.ts";
 
 type Peer = NonNullable<IngressRule["from"]>[number];
@@ -53,8 +52,7 @@ export function allowed(facts: CheckFacts): CheckAnswer {
       toMend("switch the lists on, as docs/security.md#untrusted-namespaces says"),
     );
   const wanted = grantsInSpec(facts.cluster);
-  const gap = wanted.length > 0 && unknownWithout(facts, "status");
-  if (gap) return gap;
+  if (wanted.length > 0 && facts.gaps.status) return unknown(facts.gaps.status);
   const { grants = [], problems = [] } = facts.cluster.status ?? {};
   const refused = wanted.find((grant) => !grants.some((it) => isDeepStrictEqual(it, grant)));
   if (refused !== undefined)
@@ -75,8 +73,6 @@ export function allowed(facts: CheckFacts): CheckAnswer {
 /** Reads the status, because a port that was switched to TLS may accept plain text although the spec does not say so. */
 export function tls(facts: CheckFacts): CheckAnswer {
   const { cluster } = facts;
-  const gap = unknownWithout(facts, "status");
-  if (gap !== undefined) return gap;
   if (lifeOf(cluster).kind === "New") return unknown("the cluster has not started");
   const off = portNames.filter(
     (it) => (cluster.spec.tls?.[it]?.mode ?? portOf(cluster, it).source.mode) === "Disabled",
@@ -115,8 +111,6 @@ export function auth(facts: CheckFacts): CheckAnswer {
   const { cluster } = facts;
   const wanted = cluster.spec.auth?.enabled;
   const { enabled, message, clientsWithoutUser = [] } = cluster.status?.auth ?? {};
-  const gap = unknownWithout(facts, "status");
-  if (gap !== undefined) return gap;
   if (enabled === true && wanted !== false) return passed("authentication is enabled");
   if (wanted === true && (isStandby(cluster) || isHibernated(cluster)))
     return passed("the spec enables authentication for the members' start");
@@ -167,12 +161,9 @@ export function networkPolicy(facts: CheckFacts): CheckAnswer {
     );
   if (policies.length > 0) return passed("a NetworkPolicy limits who reaches the members");
   const print = `helm template ${name} charts/etcd-cluster -n ${namespace} --set networkPolicy.enabled=true -s templates/network-policy.yaml`;
-  return (
-    unknownWithout(facts, "networkPolicies") ??
-    failed(
-      "every pod can reach the members",
-      "By default, the chart's policies lock out clients of other namespaces, Prometheus, and storage on other ports than 443",
-      advise`Once you have chosen the values in docs/security.md#network-policies, ${manualRemedy(`go to Quoin's source, and apply the output of ${print}`)}`,
-    )
+  return failed(
+    "every pod can reach the members",
+    "By default, the chart's policies lock out clients of other namespaces, Prometheus, and storage on other ports than 443",
+    advise`Once you have chosen the values in docs/security.md#network-policies, ${manualRemedy(`go to Quoin's source, and apply the output of ${print}`)}`,
   );
 }

@@ -20,7 +20,7 @@ import {
   run,
   toMend,
   unknown,
-  unknownWithout,
+  unlessGap,
 } from "./facts.ts";
 
 const title = ({ metadata }: EtcdBackupSchedule): string => `schedule ${metadata.name}`;
@@ -37,15 +37,15 @@ function isOutside({ metadata, spec: { destination } }: EtcdBackupSchedule): boo
   return !destination.pvc && !service.test(host) && !loopback.test(host);
 }
 
+type Judge = (
+  facts: CheckFacts,
+  main: EtcdBackupSchedule,
+  running: EtcdBackupSchedule[],
+) => CheckAnswer;
+
 /** Judges the schedule that a disaster would rely on. `running` has it, and all that are not suspended. */
 const ofSchedules =
-  (
-    judge: (
-      facts: CheckFacts,
-      main: EtcdBackupSchedule,
-      running: EtcdBackupSchedule[],
-    ) => CheckAnswer,
-  ) =>
+  (judge: Judge) =>
   (facts: CheckFacts): CheckAnswer => {
     const rank = (it: EtcdBackupSchedule): number =>
       (isOutside(it) ? 8 : 0) +
@@ -53,31 +53,20 @@ const ofSchedules =
       (it.spec.continuous ? 2 : 0) +
       (it.metadata.name === facts.cluster.spec.pair?.scheduleRef?.name ? 1 : 0);
     const [main, ...others] = facts.schedules.toSorted((a, b) => rank(b) - rank(a));
-    if (main === undefined)
-      return unknownWithout(facts, "schedules") ?? unknown("the cluster has no schedule");
+    if (main === undefined) return unknown("the cluster has no schedule");
     return judge(facts, main, [main, ...others.filter((it) => !it.spec.suspend)]);
   };
 
-export function bucket(facts: CheckFacts): CheckAnswer {
-  const outside = facts.schedules.filter(isOutside);
+export function bucket({ schedules }: CheckFacts): CheckAnswer {
+  const outside = schedules.filter(isOutside);
   const running = outside.find((it) => !it.spec.suspend);
   if (running !== undefined) return passed(`${title(running)} writes to a bucket`);
   const [suspended] = outside;
-  if (suspended !== undefined) {
-    const resume = manualRemedy(
-      editText(suspended, { suspend: false }),
-      "the backups that its retention does not keep",
-    );
-    const mend = suspended.spec.retention
-      ? advise`To mend that, ${resume}`
-      : run(patch(facts, suspended, { suspend: false }));
-    return failed(`${title(suspended)} is suspended`, mend);
-  }
   const create = toMend("create one as docs/backup-and-disaster.md#schedule-backups says");
-  return (
-    unknownWithout(facts, "schedules") ??
-    failed("no schedule writes to a bucket outside Kubernetes", create)
-  );
+  if (!suspended) return failed("no schedule writes to a bucket outside Kubernetes", create);
+  const loses = suspended.spec.retention && "the backups that its retention does not keep";
+  const resume = manualRemedy(editText(suspended, { suspend: false }), loses);
+  return failed(`${title(suspended)} is suspended`, advise`To mend that, ${resume}`);
 }
 
 export const continuous = ofSchedules((facts, main) =>
@@ -157,17 +146,15 @@ function readiness(schedule: EtcdBackupSchedule): CheckAnswer {
   return failed(prefixed(prefix, problem.message), problem.runbook && `See ${problem.runbook}`);
 }
 
-export const backupReady = ofSchedules((facts, main, running) => {
+export const backupReady = ofSchedules((_facts, main, running) => {
   const all = running.map(readiness);
   const first = (result: CheckAnswer["result"]) => all.find((it) => it.result === result);
-  return unknownWithout(facts, "status") ?? first("failed") ?? first("unknown") ?? readiness(main);
+  return first("failed") ?? first("unknown") ?? readiness(main);
 });
 
 export function afterLoss(facts: CheckFacts): CheckAnswer {
   const { cluster } = facts;
   const prediction = cluster.status?.afterLoss;
-  const gap = unknownWithout(facts, "status");
-  if (gap !== undefined) return gap;
   if (prediction === undefined || isImporting(cluster))
     return unknown(
       "the cluster is still getting its first data, or its operator makes no prediction",
@@ -192,7 +179,7 @@ export function afterLoss(facts: CheckFacts): CheckAnswer {
 const deletionPolicies = ["cluster-deletion.quoin.dev", "namespace-deletion.quoin.dev"];
 
 export function deletionProtection(facts: CheckFacts): CheckAnswer {
-  const { cluster, admissionPolicies, admissionBindings, kubectl } = facts;
+  const { cluster, admissionPolicies, admissionBindings, kubectl, gaps } = facts;
   if (cluster.spec.deletionProtection !== true)
     return failed(
       "one command can delete the cluster or its namespace",
@@ -205,8 +192,9 @@ export function deletionProtection(facts: CheckFacts): CheckAnswer {
   const install = toMend(
     `go to Quoin's source, and run ${kubectl} apply -f charts/quoin/policies/`,
   );
-  return (
-    unknownWithout(facts, "admissionPolicies", "admissionBindings") ??
-    failed("spec.deletionProtection has no effect without its admission policies", install)
+  const missing = failed(
+    "spec.deletionProtection has no effect without its admission policies",
+    install,
   );
+  return unlessGap(gaps.admissionPolicies ?? gaps.admissionBindings, missing);
 }

@@ -9,7 +9,7 @@ import { type CommandContext, Refusal } from "../context.ts";
 import { hanging, jsonLine } from "../status/table.ts";
 import type { CheckAnswer, CheckFacts } from "./facts.ts";
 import { readFacts } from "./read.ts";
-import { rules } from "./rules.ts";
+import { answer, rules } from "./rules.ts";
 import { keptSecrets } from "./secrets.ts";
 
 interface Check {
@@ -62,9 +62,9 @@ async function readClusters(
 const judge = (facts: CheckFacts, skipped: readonly string[]): Check[] =>
   rules
     .filter(([name]) => !skipped.includes(name))
-    .map(([name, rule]) => {
-      const { result, message } = rule(facts);
-      return { name, result, message: render(message) };
+    .map((rule) => {
+      const { result, message } = answer(rule, facts);
+      return { name: rule[0], result, message: render(message) };
     });
 
 const secretsGap = ({ gaps }: CheckFacts): string | undefined => gaps.schedules ?? gaps.users;

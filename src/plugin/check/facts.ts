@@ -55,14 +55,9 @@ export const failed = (summary: Message, ...lines: readonly MessageLine[]): Chec
   message: withLines(summary, ...lines),
 });
 
-/** Undefined if all these sources can be used. */
-export function unknownWithout(
-  { gaps }: CheckFacts,
-  ...sources: Source[]
-): CheckAnswer | undefined {
-  const gap = sources.map((it) => gaps[it]).find((it) => it !== undefined);
-  return gap === undefined ? undefined : unknown(gap);
-}
+/** For an answer that depends on a source which the rule's other answers do not need. */
+export const unlessGap = (gap: string | undefined, answer: CheckAnswer): CheckAnswer =>
+  gap === undefined ? answer : unknown(gap);
 
 export const toMend = (step: string): Advice => advise`To mend that, ${manualRemedy(step)}`;
 

@@ -16,12 +16,10 @@ import {
   conditionOf,
   hasOwnData,
   hasReason,
-  isHibernated,
   type KubeObject,
   lifeOf,
   manualRemedy,
   selects,
-  type V1TopologySpreadConstraint,
 } from "../../operator/types/index.ts";
 import { labelsOfMembers } from "./access.ts";
 import {
@@ -35,7 +33,7 @@ import {
   run,
   toMend,
   unknown,
-  unknownWithout,
+  unlessGap,
 } from "./facts.ts";
 
 const spreadFirst = "spread the members as docs/runbooks/concentrated.md says";
@@ -54,10 +52,6 @@ const zoneOf = (node: KubeObject | undefined): string | undefined =>
 export function zones(facts: CheckFacts): CheckAnswer {
   const { cluster, nodes, pods } = facts;
   const { topologySpreadConstraints: all = [], nodeSelector = {} } = cluster.spec.pod ?? {};
-  const isOverZones = (it: V1TopologySpreadConstraint): boolean =>
-    it.topologyKey === labelZone && it.whenUnsatisfiable === "DoNotSchedule";
-  const gap = unknownWithout(facts, "nodes");
-  if (gap !== undefined) return gap;
   const usable = nodes.filter((it) =>
     selects({ matchLabels: nodeSelector }, it.metadata.labels ?? {}),
   );
@@ -65,7 +59,10 @@ export function zones(facts: CheckFacts): CheckAnswer {
   if (names.length < 2)
     return failed("the nodes are not in several zones", toMend("add nodes in three zones"));
   const minDomains = Math.min(names.length, Math.max(3, cluster.spec.replicas));
-  const given = all.find(isOverZones);
+  const overZones = { topologyKey: labelZone, whenUnsatisfiable: "DoNotSchedule" };
+  const given = all.find(
+    (it) => it.topologyKey === labelZone && it.whenUnsatisfiable === overZones.whenUnsatisfiable,
+  );
   const selectsMembers =
     given?.labelSelector && selects(given.labelSelector, labelsOfMembers(cluster));
   if (selectsMembers && given.maxSkew === 1 && (given.minDomains ?? 1) >= minDomains)
@@ -76,50 +73,28 @@ export function zones(facts: CheckFacts): CheckAnswer {
     zoneOf(usable.find((it) => it.metadata.name === spec?.nodeName)),
   );
   const counts = names.map((name) => used.filter((it) => it === name).length);
-  if (hasOwnData(lifeOf(cluster))) {
-    if (used.length !== cluster.spec.replicas || used.length < 3)
-      return failed(
-        summary,
-        facts.gaps.pods,
-        toMend("check again while three or five members run"),
-      );
-    if (used.includes(undefined) || Math.max(...counts) - Math.min(...counts) > 1)
-      return failed(
-        summary,
-        "A constraint would now keep a member from starting",
-        toMend(spreadFirst),
-      );
+  const isSpread =
+    used.length === cluster.spec.replicas &&
+    used.length >= 3 &&
+    !used.includes(undefined) &&
+    Math.max(...counts) - Math.min(...counts) <= 1;
+  if (hasOwnData(lifeOf(cluster)) && !isSpread) {
+    const risk = "A constraint is safe to add only while three or five members are evenly spread";
+    return failed(summary, risk, facts.gaps.pods, toMend(`${spreadFirst}, and check again`));
   }
-  const labelSelector = selectsMembers
-    ? given.labelSelector
-    : { matchLabels: { [labelCluster]: cluster.metadata.name } };
-  const wanted = {
-    maxSkew: 1,
-    minDomains,
-    topologyKey: labelZone,
-    whenUnsatisfiable: "DoNotSchedule",
-    labelSelector,
-  };
-  const topologySpreadConstraints = [...all.filter((it) => it !== given), { ...given, ...wanted }];
-  return failed(
-    summary,
-    restarts,
-    run(patch(facts, cluster, { pod: { topologySpreadConstraints } })),
-  );
+  const labelSelector = { matchLabels: { [labelCluster]: cluster.metadata.name } };
+  const wanted = { ...given, ...overZones, maxSkew: 1, minDomains, labelSelector };
+  const pod = { topologySpreadConstraints: [...all.filter((it) => it !== given), wanted] };
+  return failed(summary, restarts, run(patch(facts, cluster, { pod })));
 }
 
-export function placement(facts: CheckFacts): CheckAnswer {
-  const { cluster, pods } = facts;
+export function placement({ cluster, pods, gaps }: CheckFacts): CheckAnswer {
   const found = conditionOf(cluster, "Concentrated");
-  if (found !== undefined)
-    return unknownWithout(facts, "status") ?? failed(found.message, toMend(spreadFirst));
-  const gap = unknownWithout(facts, "status", "pods");
-  if (gap !== undefined) return gap;
+  if (found !== undefined) return failed(found.message, toMend(spreadFirst));
   const nodes = pods.flatMap(({ spec }) => spec?.nodeName ?? []);
-  if (isHibernated(cluster)) return unknown("the cluster is hibernated");
-  if (cluster.spec.replicas < 3) return unknown("the cluster has fewer than three members");
-  if (nodes.length < cluster.spec.replicas)
-    return unknown(`only ${nodes.length} of the members are on a node`);
+  const wanted = Math.max(3, cluster.spec.replicas);
+  if (nodes.length < wanted)
+    return unknown(gaps.pods ?? `fewer than ${wanted} members are on a node`);
   // The operator reports no concentration while Kubernetes has only one node.
   return new Set(nodes).size === 1
     ? failed(`all members run on node ${nodes[0]}`, toMend(`add nodes, and ${spreadFirst}`))
@@ -129,7 +104,7 @@ export function placement(facts: CheckFacts): CheckAnswer {
 export function version(facts: CheckFacts): CheckAnswer {
   const { spec, status } = facts.cluster;
   const conflict = status?.problems?.find((it) => hasReason(it, "VersionConflict"));
-  if (conflict !== undefined) return unknownWithout(facts, "status") ?? failed(conflict.message);
+  if (conflict !== undefined) return unlessGap(facts.gaps.status, failed(conflict.message));
   const named = spec.image?.digest ?? spec.image?.tag ?? spec.version;
   if (named !== undefined && named !== "latest") return passed(`the spec names ${named}`);
   const summary = "the spec names no version, so a new cluster could get another";
@@ -148,8 +123,6 @@ export function disk(facts: CheckFacts): CheckAnswer {
   const { cluster } = facts;
   const size = storageSize(cluster);
   const wantedGiB = Math.ceil((quotaBytes(cluster) * quotasPerVolume) / 2 ** 30);
-  const gap = unknownWithout(facts, "status");
-  if (gap !== undefined) return gap;
   if (quotaBytes(cluster) <= fittingQuotaBytes(size))
     return passed(`volumes of ${size} fit the quota`);
   return failed(
@@ -179,17 +152,12 @@ export function memory(facts: CheckFacts): CheckAnswer {
     (bytes(request) > bytes(fitting) ? request : fitting);
   const noCpuLimit = limits["cpu"] !== undefined && { cpu: null };
   const resources = { requests: { cpu, memory: size }, limits: { memory: size, ...noCpuLimit } };
-  return (
-    unknownWithout(facts, "status") ??
-    failed(
-      isWhole
-        ? "a CPU limit can stall the members"
-        : "a node that is short of memory can evict a member",
-      restarts,
-      `Each member then needs a node with ${size} of free memory`,
-      run(patch(facts, cluster, { resources })),
-    )
-  );
+  const risk = isWhole
+    ? "a CPU limit can stall the members"
+    : "a node that is short of memory can evict a member";
+  const needs = `Each member then needs a node with ${size} of free memory`;
+  const mend = run(patch(facts, cluster, { resources }));
+  return unlessGap(facts.gaps.status, failed(risk, restarts, needs, mend));
 }
 
 export function priority(facts: CheckFacts): CheckAnswer {
@@ -201,7 +169,7 @@ export function priority(facts: CheckFacts): CheckAnswer {
   if (!given) return failed("the members have no priority class", restarts, run(...create, edit));
   if (exists) return passed(`the members have priority class ${name}`);
   const missing = failed(`priority class ${name} does not exist`, run(...create));
-  return unknownWithout(facts, "priorityClasses") ?? missing;
+  return unlessGap(facts.gaps.priorityClasses, missing);
 }
 
 export function compaction({ cluster }: CheckFacts): CheckAnswer {
