@@ -65,9 +65,6 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
         location?.key !== undefined &&
         !schedules.some((it) => uriOf(it.destination) === uriOf(location)) &&
         !checks.storages.present.some((it) => it.key === location.key),
-      // What the operator knew of these backups was in the status of their schedule.
-      "backups of a removed schedule":
-        schedules.length === 0 && named.some((it) => it.state.life === life),
       // Nothing shows whether the annotation is in Git.
       "a consent that still fits": checks.consentsFor(owner).length > 0,
       // The status counts a volume as lost with its namespace.

@@ -8,7 +8,14 @@ import { pairRestore, pairScheduleOf } from "../intent/pair-storage.ts";
 import { leftoverImport, leftoverSource, leftoverStandby } from "./leftovers.ts";
 import { obstacleOf, refusedServiceType } from "./obstacles.ts";
 import { newestIn, older, waits } from "./outcomes.ts";
-import { identityFor, isPinned, namesNothing, namesUnknownData, takenStates } from "./source.ts";
+import {
+  hasUnreportedFolder,
+  identityFor,
+  isPinned,
+  namesNothing,
+  namesUnknownData,
+  takenStates,
+} from "./source.ts";
 import {
   folderOf,
   hasAllOf,
@@ -82,10 +89,13 @@ function ofRestore(
     if (readable.length > 0 || namesUnknownData(facts, restore)) return named;
     // Volumes alone never justify an empty start.
     const canProveEmpty = restore.source.location !== undefined || hasBucket(facts);
-    return withoutState(
-      facts,
-      restore.ifNoBackup === "StartEmpty" && !isPinned(restore) && canProveEmpty,
-    );
+    const startsEmpty = restore.ifNoBackup === "StartEmpty" && !isPinned(restore) && canProveEmpty;
+    const prediction = withoutState(facts, startsEmpty);
+    // What a removed schedule has stored there was known only to its status.
+    const unless = ", unless an earlier schedule has left a backup in its source's location";
+    return hasUnreportedFolder(facts, restore)
+      ? { ...prediction, message: prediction.message + unless }
+      : prediction;
   }
   // Of several copies of one state, a restore takes one that it can use.
   const refusalOf = (state: KnownState) =>
@@ -110,10 +120,7 @@ function withoutState(facts: LossFacts, startsEmpty: boolean): Prediction {
 }
 
 function whyNoState(facts: LossFacts): [NonNullable<Prediction["reason"]>, string] {
-  if (facts.schedules.length === 0)
-    return facts.cluster.spec.bootstrap?.restore?.source.location
-      ? ["NoSchedule", "it has no schedule, and no backup is known in its source's location"]
-      : ["NoSchedule", "it has no schedule"];
+  if (facts.schedules.length === 0) return ["NoSchedule", "it has no schedule"];
   if (!hasBucket(facts))
     return ["OnlyVolumes", "its backups are on volumes, which are deleted with the namespace"];
   return facts.schedules.some((it) => it.status?.stored)

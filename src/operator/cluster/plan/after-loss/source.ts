@@ -64,14 +64,19 @@ export function takenStates(
   );
 }
 
+/** Whether source.location names a bucket's folder that none of the cluster's schedules uses. */
+export const hasUnreportedFolder = (
+  { cluster, schedules }: LossFacts,
+  { source: { location } }: BootstrapRestore,
+): boolean => location !== undefined && !location.pvc && !lenderOf(cluster, schedules);
+
 /**
  * Whether the source names data of which no schedule of the cluster reports. That is taken to exist,
  * unless it is on a volume, or the cluster has itself found that folder empty.
  */
-export function namesUnknownData(
-  { cluster, schedules, sourceSchedule }: LossFacts,
-  { source }: BootstrapRestore,
-): boolean {
+export function namesUnknownData(facts: LossFacts, restore: BootstrapRestore): boolean {
+  const { cluster, sourceSchedule } = facts;
+  const { source } = restore;
   const { location } = source;
   if (location === undefined)
     return sourceSchedule !== undefined && !sourceSchedule.spec.destination.pvc;
@@ -79,7 +84,7 @@ export function namesUnknownData(
   if (location.key !== undefined) return true;
   const { ancestors = [], startedEmpty } = cluster.status ?? {};
   if (backedUpCluster(cluster, source) !== sideOf(cluster)) return startedEmpty === undefined;
-  return lenderOf(cluster, schedules) === undefined && ancestors.length > 0;
+  return hasUnreportedFolder(facts, restore) && ancestors.length > 0;
 }
 
 /** The Secret of private keys with which a restore would open this state. */
