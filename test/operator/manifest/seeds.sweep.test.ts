@@ -7,7 +7,7 @@ import { Model, report } from "./search.ts";
 /** Each has broken a rule before. */
 const regressions = [
   16, 25, 29, 36, 44, 315665002, 298858937, 1747064234, 93350200, 1244749819, 731934036, 1242713077,
-  1424737884, 465674900, 43540255,
+  1424737884, 465674900, 43540255, 822090189, 538199059, 1130903859,
 ];
 const seeds = [...Array.from({ length: 12 }, (_, at) => at + 1), ...regressions];
 

@@ -17,6 +17,8 @@ export type Outcome = "Newest" | "Older" | "Empty" | "Foreign";
 /** The true facts of a life that has served. */
 interface Served {
   readonly owner: Owner;
+  /** The uid of its EtcdCluster, which a restore in place keeps. */
+  readonly uid: string | undefined;
   readonly outcome: Outcome;
   /** The EtcdRestore that has begun it. */
   readonly restore: string | undefined;
@@ -97,7 +99,7 @@ export class Checks {
     const before = [...this.#served].findLast(([, it]) => it.owner === owner);
     const everywhere = this.storages.restorable(this.storages.present.map((it) => it.storage));
     const outcome = this.#outcomeOf(owner, from, everywhere);
-    const served: Served = { owner, outcome, restore, owed: new Set() };
+    const served: Served = { owner, uid: cluster?.metadata.uid, outcome, restore, owed: new Set() };
     owner.note(`${life} serves, from ${stateText(from)}: ${restore ?? outcome}`);
     if (isInPlace) {
       const used = before?.[0].descent.find((it) => this.#served.get(it)?.restore === restore);
@@ -261,7 +263,10 @@ export class Checks {
     );
     if (life === deleter && !own.some((it) => it.state.revision >= revision))
       fail("which is its newest");
-    if (!life.isRelatedTo(deleter)) fail("which is unrelated");
+    // A cluster that was restored in place from unrelated data still owns its earlier backups.
+    const { uid } = this.#served.get(deleter) ?? {};
+    if (!this.#served.entries().some(([it, served]) => served.uid === uid && it.isRelatedTo(life)))
+      fail("which is unrelated");
     if (life.id > deleter.id) fail("which began later");
     if (isOthers && world.nowMs - lastMs < 7 * 86_400_000) fail("which has stored this week");
     if (

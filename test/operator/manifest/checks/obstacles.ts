@@ -28,7 +28,10 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
       ?.storedMs ?? 0;
   const found: Record<Obstacle["kind"], Record<string, unknown>> = {
     mendable: {
-      "another source": (source ?? scheduleRef) && !(source && isAlone(uriOf(source))),
+      // A scheduleRef leaves out another schedule's backups, also in the same folder.
+      "another source":
+        ((source ?? scheduleRef) && !(source && isAlone(uriOf(source)))) ||
+        (scheduleRef && !location && schedules.length > 1),
       "leftover choice": isPinned(restore?.source ?? {}),
       "missing Secret": secretsIn(schedules, restore).some((it) => !(it in files.secrets)),
       "own key":

@@ -74,7 +74,11 @@ export class Storages {
     const { world, lives, ledger } = this.#scene;
     const add = (kind: Stored["kind"], key: string, state: State | undefined): void => {
       if (state === undefined) return;
-      const site = by.command.env?.["BACKUP_SITE"];
+      // An archiver also merges the segments of the histories before its own.
+      const merged = this.present.findLast(
+        (it) => kind === "segment" && it.storage === storage && it.state === state,
+      );
+      const site = merged ? merged.site : by.command.env?.["BACKUP_SITE"];
       const isReported = kind === "backup" && by.command.name !== "base";
       this.present.push({ kind, storage, key, state, site, storedMs: world.nowMs, isReported });
     };
