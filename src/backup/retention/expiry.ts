@@ -35,6 +35,8 @@ export const graceMs = 86_400_000;
 const periods = 7;
 /** Extra bases were taken to keep replays short, so more of them stay. */
 const periodsOfExtras = 56;
+/** The operator sets a window of a hundred years during a restore, which may need any extra base. */
+const endlessWindowMs = 36_500 * 86_400_000;
 
 const isVerified = ({ manifest }: ArchiveBase): boolean => manifest.verified !== undefined;
 const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra === true;
@@ -124,12 +126,13 @@ export function neededBases(archiveContents: ArchiveContents, rules: ExpiryRules
     if (windowMs === undefined)
       return [firstOfEach(ours, graceMs), ours.filter(isExtra), newest].flat();
     const within = ours.filter(({ timeMs }) => timeMs > nowMs - windowMs);
+    const extras = within.filter(isExtra);
     return [
       anchorsOf(stretch, rules),
       // While two archivers differ in their recipients, each key restores from its own last base.
       [...new Map(within.map((it) => [String(it.manifest.encryption?.recipients), it])).values()],
       firstOfEach(within, windowMs / periods),
-      firstOfEach(within.filter(isExtra), windowMs / periodsOfExtras),
+      windowMs >= endlessWindowMs ? extras : firstOfEach(extras, windowMs / periodsOfExtras),
       newest,
     ].flat();
   });

@@ -11,6 +11,7 @@ import { runNewest } from "../../../src/backup/look-up/newest.ts";
 import { describeLossWithout } from "../../../src/backup/retention/archive-retention.ts";
 import { prune } from "../../../src/backup/retention/prune.ts";
 import { copy } from "../../../src/backup/save/copy.ts";
+import { longestWindow } from "../../../src/operator/backup/objects/jobs.ts";
 import {
   jobOn,
   lineage,
@@ -83,6 +84,18 @@ for (const seed of [1, 2, 3]) {
     }
   });
 }
+
+test("the window that the operator sets during a restore deletes no extra base", async () => {
+  const { memory, archiver } = await begun();
+  for (const index of [0, 5, 10]) await archiver.base(index, {}, true);
+  await archiver.write(20);
+  const before = memory.keys;
+  const windowMs = Number.parseInt(longestWindow, 10) * hourMs;
+  await prune(memory, { ...scope, windowMs }, {}, startMs + hourMs);
+  assert.deepEqual(memory.keys, before);
+  await prune(memory, { ...scope, windowMs: 7 * dayMs }, {}, startMs + hourMs);
+  assert.ok(memory.keys.length < before.length);
+});
 
 test("an ended history goes whole, but the newest stays however old it is", async () => {
   const { memory, store, archiver: old } = await begun();

@@ -64,6 +64,9 @@ export class Owner implements Place {
   isGone = false;
   /** By storage, since when a schedule has named it without a break. */
   namedSinceMs = new Map<string, number>();
+  /** The storages of the schedules that have been removed. */
+  readonly forgotten = new Set<string>();
+  #storageBySchedule = new Map<string, string>();
   readonly #checks: Checks;
 
   constructor(checks: Checks, owner: string, files: Files) {
@@ -227,7 +230,12 @@ export class Owner implements Place {
     if (kind === "cluster") sync(resources.etcdClusters, { [clusterName]: cluster }, asSpec);
     if (kind === "schedules") {
       sync(resources.etcdBackupSchedules, schedules, asSpec);
-      const storages = Object.values(schedules).map((it) => this.storageAt(it.destination));
+      for (const [name, storage] of this.#storageBySchedule)
+        if (!(name in schedules)) this.forgotten.add(storage);
+      this.#storageBySchedule = new Map(
+        Object.entries(schedules).map(([name, it]) => [name, this.storageAt(it.destination)]),
+      );
+      const storages = [...this.#storageBySchedule.values()];
       const { nowMs } = this.scene.world;
       this.namedSinceMs = new Map(storages.map((it) => [it, this.namedSinceMs.get(it) ?? nowMs]));
     }

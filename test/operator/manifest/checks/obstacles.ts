@@ -68,6 +68,11 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
         location?.key !== undefined &&
         !schedules.some((it) => uriOf(it.destination) === uriOf(location)) &&
         !checks.storages.present.some((it) => it.key === location.key),
+      // Only the status of a schedule knows what that has stored.
+      "newer data of a removed schedule":
+        newest &&
+        newestOf([...checks.storages.restorable([...owner.forgotten]), newest])?.state !==
+          newest.state,
       // Nothing shows whether the annotation is in Git.
       "a consent that still fits": checks.consentsFor(owner).length > 0,
       // The status counts a volume as lost with its namespace.
