@@ -71,6 +71,13 @@ const readings: readonly (readonly [RegExp, Reading])[] = [
     (owner) => mend(() => patchRestore(owner, { source: { location: { key: null } } })),
   ],
   [
+    /^- .*give its storage as source\.location/gm,
+    (owner) =>
+      mend(() =>
+        patchRestore(owner, { source: { scheduleRef: null, location: bucket("production") } }),
+      ),
+  ],
+  [
     /secret "(.*?)" not found/g,
     ({ files, safe }, name = "") =>
       mend(() => Object.assign(files.secrets, { [name]: safe[name] })),

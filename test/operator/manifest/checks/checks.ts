@@ -154,13 +154,18 @@ export class Checks {
     const hasLeftover =
       isPinned(cluster?.spec.bootstrap?.restore?.source ?? {}) ||
       obstacles.some((it) => it.name === "another source");
-    // Only a schedule's status knows its backups, so the message must allow for a removed one's.
+    // Only a schedule's status knows what a folder has, so the message must allow for other folders.
     const scheduled = Object.values(owner.files.schedules).map((it) =>
       owner.storageAt(it.destination),
     );
     const isUnknown =
       this.named(owner).some((it) => !scheduled.includes(it.storage)) &&
       afterLoss?.message.includes("unless an earlier schedule has left a backup");
+    const { location } = cluster?.spec.bootstrap?.restore?.source ?? {};
+    const mayWait =
+      location &&
+      !scheduled.includes(owner.storageAt(location)) &&
+      afterLoss?.message.includes("at best");
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
     );
@@ -178,7 +183,8 @@ export class Checks {
       // The status cannot always tell that a key, a target or a former destination happens to have
       // the newest state, because nothing was written since.
       const isLucky = hasLeftover && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
-      const isTrue = outcome === afterLoss?.outcome || isLucky || isUnknown;
+      const isTrue =
+        outcome === afterLoss?.outcome || isLucky || isUnknown || (mayWait && outcome === "Waits");
       if (!isTrue)
         world.fail(
           "the prediction comes true",

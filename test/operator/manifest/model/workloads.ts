@@ -27,7 +27,7 @@ interface Run {
   /** When the kubelet starts the container next. Undefined while it runs, and after its end. */
   startMs: number | undefined;
   program?: Program;
-  isBlocked?: boolean;
+  blockedBy?: string | undefined;
   failures: number;
 }
 
@@ -51,9 +51,9 @@ export class Workloads {
 
   /** Whether a pod is about to start, or has work that will end. Repeated failures do not count. */
   get isBusy(): boolean {
-    return [...this.#runs.values()].some(({ owner, program, failures, isBlocked, startMs }) => {
+    return [...this.#runs.values()].some(({ owner, program, failures, blockedBy, startMs }) => {
       const work = owner.kind === "Job" ? [program] : (program?.children ?? []);
-      const isDue = startMs !== undefined && !isBlocked;
+      const isDue = startMs !== undefined && blockedBy === undefined;
       return failures === 0 && (isDue || work.some((it) => it?.isDead === false));
     });
   }
@@ -131,8 +131,8 @@ export class Workloads {
     const { members } = this.#namespace;
     const { pod, owner } = run;
     const waiting = obstacleOf(pod, this.#namespace);
-    if (waiting && !run.isBlocked) this.#show(run, "Pending", { waiting });
-    run.isBlocked = waiting !== undefined;
+    if (waiting && waiting.message !== run.blockedBy) this.#show(run, "Pending", { waiting });
+    run.blockedBy = waiting?.message;
     if (waiting || (owner.kind === "StatefulSet" && members.start(pod) !== undefined)) return;
     run.startMs = undefined;
     this.#show(run, "Running", { running: { startedAt: this.#now } });

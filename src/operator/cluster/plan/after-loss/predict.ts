@@ -83,7 +83,7 @@ function ofRestore(
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
   const named = older(
     "LeftoverSource",
-    "the data that bootstrap.restore.source names, without the later writes",
+    "at best the data that bootstrap.restore.source names, without the later writes",
   );
   if (first === undefined) {
     if (readable.length > 0 || namesUnknownData(facts, restore)) return named;
