@@ -155,17 +155,18 @@ export class Checks {
       isPinned(cluster?.spec.bootstrap?.restore?.source ?? {}) ||
       obstacles.some((it) => it.name === "another source");
     // Only a schedule's status knows what a folder has, so the message must allow for other folders.
-    const scheduled = Object.values(owner.files.schedules).map((it) =>
-      owner.storageAt(it.destination),
-    );
-    const isUnknown =
-      this.named(owner).some((it) => !scheduled.includes(it.storage)) &&
-      afterLoss?.message.includes("unless an earlier schedule has left a backup");
     const { location } = cluster?.spec.bootstrap?.restore?.source ?? {};
-    const mayWait =
-      location &&
-      !scheduled.includes(owner.storageAt(location)) &&
-      afterLoss?.message.includes("at best");
+    const folder = location && owner.storageAt(location);
+    const isUnreported =
+      folder !== undefined &&
+      Object.values(owner.files.schedules).every(
+        (it) => owner.storageAt(it.destination) !== folder,
+      );
+    const isUnknown =
+      isUnreported &&
+      this.storages.restorable([folder]).length > 0 &&
+      afterLoss?.message.includes("unless an earlier schedule has left a backup");
+    const mayWait = isUnreported && afterLoss?.message.includes("at best");
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
     );
@@ -275,8 +276,11 @@ export class Checks {
       fail("which is unrelated");
     if (life.id > deleter.id) fail("which began later");
     if (isOthers && world.nowMs - lastMs < 7 * 86_400_000) fail("which has stored this week");
+    // The archive's window of a week goes on moving.
+    const hasExpired = !backup.isReported && world.nowMs - backup.storedMs > 7 * 86_400_000;
     if (
       life !== deleter &&
+      !hasExpired &&
       own.length <= 1 &&
       world.nowMs - deleter.startMs < 3_600_000 &&
       /--backup=(?!.*-\d{8}\b)/.test(`${by.command.args}`)
