@@ -236,7 +236,9 @@ async function records(s: Subject): Promise<string[]> {
     `-o=custom-columns=${columns}`,
   );
   const key = s.settings.auth === "password" ? "password" : "tls.key";
-  return [listed, s.hasAuth ? await secretField(s.namespace, "app-credentials", key) : ""];
+  // A schedule that returns before its backups have their status takes one more of a restored cluster.
+  const earlier = listed.replace(/^nightly-restored-.*\n/m, "").replace(/ +/g, " ");
+  return [earlier, s.hasAuth ? await secretField(s.namespace, "app-credentials", key) : ""];
 }
 
 /** Registers a test for each event on the cluster of this row. */

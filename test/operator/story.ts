@@ -13,6 +13,7 @@ import { buildStatus, type Plan, plan, type Step } from "../../src/operator/clus
 import type { EtcdClusterSpec, Service, Transition } from "../../src/operator/types/index.ts";
 import { harm } from "./recovery/losses.ts";
 import { playRestore } from "./recovery/restores.ts";
+import { admitted } from "./status/crd-fields.ts";
 import { checkMessages } from "./status/message-rules.ts";
 import { playTls, portsText } from "./tls/model.ts";
 import { Refused, World } from "./world.ts";
@@ -43,6 +44,7 @@ export function reconcile(world: World): { plan: Plan; refused?: string } {
     const input = { plan: result, now: context.now, indexesAndSizesDue: false };
     const status = buildStatus(observed, context, input);
     checkMessages({ ...observed.cluster, status }, result);
+    admitted("EtcdCluster", "status", status);
     if (JSON.stringify(status) !== JSON.stringify(world.cluster.status)) world.setStatus(status);
   }
   if (result.step !== undefined) {

@@ -80,12 +80,16 @@ export function nextCondition<T extends WithConditions, Type extends ConditionsO
   text: ConditionText<Type, NoInfer<ReasonOn<T, Type>>>,
   now: string,
 ): ConditionsOf<T> {
-  const before = conditionOf<WithConditions, string>(object, text.type);
+  // `text` may be a whole Problem, whose other fields the API server would refuse.
+  const { type, status, reason } = text;
+  const before = conditionOf<WithConditions, string>(object, type);
   return {
-    ...text,
+    type,
+    status,
+    reason,
     message: render(text.message),
     observedGeneration: object.metadata.generation ?? 0,
-    lastTransitionTime: before?.status === text.status ? before.lastTransitionTime : now,
+    lastTransitionTime: before?.status === status ? before.lastTransitionTime : now,
   };
 }
 
