@@ -258,3 +258,15 @@ test("a target never starts an empty cluster, even if the definition lets StartE
   assert.match(world.problem, /^RestoreSourceMissing/);
   assert.equal(world.volumes.size, 0);
 });
+
+test("after a target that the archive lacks, the advice says that the cluster would start empty", () => {
+  const restore = { source: { location: storage, targetRevision: 5 } };
+  const world = new SearchingWorld("Wait", { bootstrap: { restore } });
+  const nearest = say`Revision 5 is not in the archive. The nearest that can be restored: 7.`;
+  world.result = { report: { ...failure("TargetUnavailable"), ...messageField(nearest) } };
+  run(world);
+  assert.match(
+    world.problem,
+    /restored: 7\.\n.*\n- To start without any data, remove spec\.bootstrap\.restore$/,
+  );
+});

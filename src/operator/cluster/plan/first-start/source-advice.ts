@@ -87,13 +87,14 @@ export function withLookUpAdvice(
   if (restore === undefined || skipsGuard(facts.cluster)) return result;
   const add = (choice: Advice | undefined): NoBackup =>
     choice ? { ...result, message: withLines(result.message, choice) } : result;
-  const startEmpty = advise`If the cluster is new, ${editRemedy({ "spec.bootstrap.restore": null })}`;
-  if (result.kind === "empty") return add(insteadOfSource(facts) ?? startEmpty);
+  const startEmpty = editRemedy({ "spec.bootstrap.restore": null });
+  if (result.kind === "empty")
+    return add(insteadOfSource(facts) ?? advise`If the cluster is new, ${startEmpty}`);
   const { failure } = result;
   if (result.kind !== "failed" || failure === undefined) return result;
-  // A lookup for a target gives this reason for an empty folder too.
+  // A lookup for a target gives this reason for an empty folder, and for one with other data.
   if (hasReason(failure, "TargetUnavailable") && hasTarget(restore.source))
-    return add(insteadOfSource(facts) ?? startEmpty);
+    return add(insteadOfSource(facts) ?? advise`To start without any data, ${startEmpty}`);
   if (!hasReason(failure, "AmbiguousSource")) return add(insteadOfSource(facts, failure));
   // Another cluster's schedule means other data than its storage does as a location.
   const { scheduleRef } = restore.source;
