@@ -87,12 +87,14 @@ const second = (hours: number, spec: Partial<EtcdBackupScheduleSpec> = {}) =>
     { time: ago(hours), revision: 12 - hours },
     "second",
   );
-const inPlace = {
+const inPlace: Transition = {
   kind: "Restore",
   request: "shop/undo/uid-1",
+  token: "t",
+  seed: "demo-a",
   phase: "Completed",
   phases: [{ phase: "Completed", startTime: ago(1) }],
-} as Transition;
+};
 const moved = nightly({ destination: bucket("new") }, { folder: "s3://b/p/shop/demo" });
 const withLogin = {
   destination: { s3: { ...bucket("p").s3, credentialsSecretRef: { name: "s3" } } },

@@ -95,7 +95,11 @@ export class Checks {
     const { world } = this.scene;
     const { cluster, members } = owner.namespace;
     const isInPlace = members.started.values().some((it) => it.cluster.life !== life);
-    const restore = isInPlace ? restoreNamed(cluster?.status?.transition?.request) : undefined;
+    const { transition, clusterToken, restores } = cluster?.status ?? {};
+    // The next restore may have begun in the same moment.
+    const name =
+      transition?.token === clusterToken ? restoreNamed(transition?.request) : restores?.[0]?.name;
+    const restore = isInPlace ? name : undefined;
     const before = [...this.#served].findLast(([, it]) => it.owner === owner);
     const everywhere = this.storages.restorable(this.storages.present.map((it) => it.storage));
     const outcome = this.#outcomeOf(owner, from, everywhere);
