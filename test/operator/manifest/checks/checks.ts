@@ -171,6 +171,9 @@ export class Checks {
       this.storages.restorable([folder]).length > 0 &&
       afterLoss?.message.includes("unless an earlier schedule has left a backup");
     const mayWait = isUnreported && afterLoss?.message.includes("at best");
+    // An archiver does not report whether its image records the site, so the status assumes that.
+    const isCautious =
+      afterLoss?.reason === "DataOfOtherSite" && newestOf(this.named(owner))?.site === undefined;
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
     );
@@ -187,7 +190,9 @@ export class Checks {
       if (laterWave === "schedules" || obstacles.some((it) => it.kind === "unforeseen")) return;
       // The status cannot always tell that a key, a target or a former destination happens to have
       // the newest state, because nothing was written since.
-      const isLucky = hasLeftover && outcome === "Newest" && afterLoss?.reason === "LeftoverSource";
+      const isLucky =
+        outcome === "Newest" &&
+        (isCautious || (hasLeftover && afterLoss?.reason === "LeftoverSource"));
       const isTrue =
         outcome === afterLoss?.outcome || isLucky || isUnknown || (mayWait && outcome === "Waits");
       if (!isTrue)
