@@ -64,8 +64,8 @@ export class Owner implements Place {
   isGone = false;
   /** By storage, since when a schedule has named it without a break. */
   namedSinceMs = new Map<string, number>();
-  /** The storages of the schedules that have been removed. */
-  readonly forgotten = new Set<string>();
+  /** By storage, until when a removed schedule may have stored there. Its archiver stops a little later. */
+  readonly removedMs = new Map<string, number>();
   #storageBySchedule = new Map<string, string>();
   readonly #checks: Checks;
 
@@ -231,7 +231,7 @@ export class Owner implements Place {
     if (kind === "schedules") {
       sync(resources.etcdBackupSchedules, schedules, asSpec);
       for (const [name, storage] of this.#storageBySchedule)
-        if (!(name in schedules)) this.forgotten.add(storage);
+        if (!(name in schedules)) this.removedMs.set(storage, this.scene.world.nowMs + 10_000);
       this.#storageBySchedule = new Map(
         Object.entries(schedules).map(([name, it]) => [name, this.storageAt(it.destination)]),
       );

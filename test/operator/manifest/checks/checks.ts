@@ -60,8 +60,8 @@ export class Checks {
   }
 
   /** The consents that the owner has given while the storages had the same newest state as now. */
-  consentsFor(owner: Owner): Choice["kind"][] {
-    const { state } = newestOf(this.named(owner)) ?? {};
+  consentsFor(owner: Owner, stored = this.named(owner)): Choice["kind"][] {
+    const { state } = newestOf(stored) ?? {};
     return this.#consents
       .filter((it) => it.owner === owner && it.state === state)
       .map((it) => it.kind);

@@ -19,6 +19,8 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
   const schedules = Object.values(files.schedules);
   const named = checks.named(owner);
   const newest = newestOf(named);
+  const latest = newestOf([...named, ...checks.storages.restorable([...owner.removedMs.keys()])]);
+  const surviving = named.filter((it) => loss.keepsDisk || !it.storage.startsWith("pvc:"));
   const life = namespace.serving?.cluster.life;
   const source = location ?? files.schedules[scheduleRef?.name ?? ""]?.destination;
   const isAlone = (uri: string): boolean => schedules.every((it) => uriOf(it.destination) === uri);
@@ -69,12 +71,10 @@ export function obstaclesOf(checks: Checks, owner: Owner, loss: Loss): Obstacle[
         !schedules.some((it) => uriOf(it.destination) === uriOf(location)) &&
         !checks.storages.present.some((it) => it.key === location.key),
       // Only the status of a schedule knows what that has stored.
-      "newer data of a removed schedule":
-        newest &&
-        newestOf([...checks.storages.restorable([...owner.forgotten]), newest])?.state !==
-          newest.state,
+      "the newest data is of a removed schedule":
+        latest && latest.storedMs <= (owner.removedMs.get(latest.storage) ?? -1),
       // Nothing shows whether the annotation is in Git.
-      "a consent that still fits": checks.consentsFor(owner).length > 0,
+      "a consent that still fits": checks.consentsFor(owner, surviving).length > 0,
       // The status counts a volume as lost with its namespace.
       "kept disk": hasVolume && loss.keepsDisk,
     },
