@@ -1,7 +1,7 @@
 // Plays fixed seeds. `npm run search -- manifests` plays fresh ones.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { Model, report } from "./search.ts";
 
 /** Each has broken a rule before. */
@@ -13,10 +13,12 @@ const regressions = [
 ];
 const seeds = [...Array.from({ length: 12 }, (_, at) => at + 1), ...regressions];
 
-test("the same files bring back the newest data or stop, as the status has said", async () => {
-  await using model = new Model();
-  for (const seed of seeds) {
+const model = new Model();
+after(() => model[Symbol.asyncDispose]());
+
+for (const seed of seeds) {
+  test(`the same files bring back the newest data or stop, as the status has said (seed ${seed})`, async () => {
     const outcome = await model.run(`${seed}`);
     assert.ok(outcome.failure === undefined, report(outcome));
-  }
-});
+  });
+}
