@@ -122,7 +122,7 @@ async function mistypePrefix({ shop, follow }: Story): Promise<void> {
   await applyAlone(shop, { location: s3.destination(bucket, "prod") });
   await shop.settled(1);
   assert.equal(await read(shop), "");
-  assert.match(await plugin(shop, "status", name), /empty.*archive\/prod\b/i);
+  assert.match(await plugin(shop, "status", name), /an empty start.*archive\/prod\b/s);
 
   await applyAlone(shop);
   assert.equal((await shop.reports("EarlierDataFound")).severity, "Critical");
