@@ -166,8 +166,7 @@ test("on OpenShift the Job that deletes a backup is admitted without its cluster
     metadata: { name: "left", namespace: "project", finalizers: [finalizer] },
   });
   // The operator deletes only files that were saved from the EtcdBackup's own namespace.
-  const key = "project/gone/k";
-  const status = { phase: "Succeeded", artifact: { key, uri: `s3://backups/${key}` } };
+  const status = { phase: "Succeeded", artifact: { uri: "s3://backups/project/gone/k" } };
   await api.replaceStatus(resources.etcdBackups, { ...backup, status });
   await api.delete(resources.etcdBackups, "project", "left");
   await using _operator = operator();
