@@ -61,6 +61,7 @@ test("Adopt takes back what --cascade=orphan left, with its image and without a 
     "--leader-elect=false",
     "--server-image=new:2.0.0",
     "--pod-ids=Assigned",
+    "--cluster-domain=corp.example",
   ]);
   await api.create(resources.etcdClusters, object);
   await conflict("left", /set spec.bootstrap.existingVolumes to Adopt/);

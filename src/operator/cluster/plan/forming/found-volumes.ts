@@ -85,10 +85,11 @@ function adoptedTls(facts: Facts, peerTls: boolean): LatchedTls {
   };
 }
 
-/** Running members keep their user ids and DNS domain. Both are recovered from their objects. */
+/** Running members keep their user ids, because a change would restart them. */
 function adoptedPlatform({ members, context: { platform = {} } }: Facts): LatchSet {
   const isRunning = members.some((it) => it.statefulSet !== undefined);
-  return isRunning ? { ipFamilyPolicy: platform.ipFamilyPolicy } : platform;
+  const { podIds: _, ...others } = platform;
+  return isRunning ? others : platform;
 }
 
 /** The image of most orphaned StatefulSets. Without any, it is latched once the cluster answers. */
