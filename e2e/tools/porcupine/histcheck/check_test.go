@@ -35,6 +35,8 @@ func deleted(r history.Record) history.Record {
 func TestCheck(t *testing.T) {
 	cas := history.Record{Kind: "cas", Client: 1, Key: "x", Value: "3", Expect: 2, Call: 5, Return: 6,
 		Outcome: history.OK, Revision: 3, Succeeded: true}
+	removal := event("x", "", 3)
+	removal.Deleted = 1
 	for name, c := range map[string]struct {
 		records []history.Record
 		says    string // "" = the history holds
@@ -59,6 +61,12 @@ func TestCheck(t *testing.T) {
 		"a delete, then nothing is there": {[]history.Record{
 			put(1, "x", "1", 0, 1, 2), deleted(put(1, "x", "", 2, 3, 3)), get(2, "x", 4, 5, 3, "", 0),
 			event("x", "1", 2), func() history.Record { e := event("x", "", 3); e.Deleted = 1; return e }()}, ""},
+		"two deletes without answer, of which one happened": {[]history.Record{
+			put(1, "x", "1", 0, 1, 2), lostAnswer(deleted(put(2, "x", "", 8, 9, 0))), lostAnswer(deleted(put(1, "x", "", 2, 3, 0))),
+			get(3, "x", 4, 5, 3, "", 0), event("x", "1", 2), removal}, ""},
+		"a delete without answer that is seen before its call": {[]history.Record{
+			put(1, "x", "1", 0, 1, 2), lostAnswer(deleted(put(2, "x", "", 8, 9, 0))),
+			get(3, "x", 4, 5, 3, "", 0), event("x", "1", 2), removal}, "not linearizable"},
 		"a hole in the watch": {[]history.Record{
 			put(1, "x", "1", 0, 1, 2), put(1, "x", "2", 2, 3, 4), event("x", "1", 2), event("x", "2", 4)}, "revision 4 follows 2"},
 	} {

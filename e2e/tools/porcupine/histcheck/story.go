@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 
 	"quoin/e2e/tools/porcupine/history"
@@ -119,6 +121,10 @@ func (st *story) staleViews(operations []history.Record, violations []string) []
 // resolve selects the operations for the search. It drops definite failures, unanswered reads and
 // serializable reads. A write of unknown outcome gets the revision of the event with its unique value.
 // If there is no such event, the write is dropped.
+//
+// A delete has no value. Those of unknown outcome get their key's unclaimed events in the order of
+// their calls. They never return, so the earliest call fits wherever a later one would. Left to the
+// search, each of them would double its work.
 func (st *story) resolve(operations []history.Record) ([]history.Record, int) {
 	claimed := map[int64]bool{}
 	for _, r := range operations {
@@ -126,15 +132,16 @@ func (st *story) resolve(operations []history.Record) ([]history.Record, int) {
 			claimed[r.Revision] = true
 		}
 	}
-	unclaimed := map[string]int{} // deletes that were not acknowledged, by key
+	unclaimed := map[string][]int64{} // revisions of deletes that were not acknowledged, by key
 	for _, e := range st.events {
 		if e.Deleted > 0 && !claimed[e.Revision] {
-			unclaimed[e.Key]++
+			unclaimed[e.Key] = append(unclaimed[e.Key], e.Revision)
 		}
 	}
 	var linear []history.Record
 	resolved := 0
-	for _, r := range operations {
+	byCall := func(a, b history.Record) int { return cmp.Compare(a.Call, b.Call) }
+	for _, r := range slices.SortedStableFunc(slices.Values(operations), byCall) {
 		switch {
 		case r.Outcome == history.Failed || r.Kind == "sget":
 			continue
@@ -143,10 +150,12 @@ func (st *story) resolve(operations []history.Record) ([]history.Record, int) {
 			continue
 		case len(st.events) == 0: // no watch was recorded: the search has to try
 		case r.Kind == "delete":
-			if unclaimed[r.Key] == 0 {
-				resolved++
+			resolved++
+			revisions := unclaimed[r.Key]
+			if len(revisions) == 0 {
 				continue
 			}
+			r.Revision, unclaimed[r.Key] = revisions[0], revisions[1:]
 		default:
 			resolved++
 			e, ok := st.byValue[r.Value]
