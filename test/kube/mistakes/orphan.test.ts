@@ -83,3 +83,18 @@ test("Adopt takes back what --cascade=orphan left, with its image and without a 
   for (const child of await children("left")) assert.ok(isControlledBy(child, metadata.uid ?? ""));
   await api.delete(resources.etcdClusters, "default", "left");
 });
+
+test("Adopt leaves the user ids to admission, if the orphaned members do", { skip }, async () => {
+  const object = make("assigned", {});
+  await using _operator = startOperator(["--leader-elect=false", "--pod-ids=Assigned"]);
+  await api.create(resources.etcdClusters, object);
+  await settled("assigned", 1);
+  const before = await stateOf("assigned");
+  await api.delete(resources.etcdClusters, "default", "assigned", { propagation: "Orphan" });
+  await until("its deletion", () => getCluster("assigned").then(() => false, isNotFound));
+  await api.create(resources.etcdClusters, object);
+  await edit("assigned", { bootstrap: { existingVolumes: "Adopt" } });
+  assert.equal((await settled("assigned", 1)).status?.podIds, "Assigned");
+  assert.deepEqual(await stateOf("assigned"), before);
+  await api.delete(resources.etcdClusters, "default", "assigned");
+});

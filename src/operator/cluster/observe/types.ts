@@ -99,9 +99,10 @@ export interface ObservedSet {
   readonly controller?: string | undefined;
   /** See `isOrphanOf`. */
   readonly orphan?: boolean;
-  /** The template's image and client TLS setting. An adopting cluster keeps both. */
+  /** The template's image, client TLS setting and source of user ids. An adopting cluster keeps them. */
   readonly image?: string | undefined;
   readonly clientTls?: boolean | undefined;
+  readonly hasAssignedIds?: boolean;
   /** The template's memory request, if the operator adjusts it to the size of the data. */
   readonly memoryMiB?: number | undefined;
   readonly quotaBytes?: number | undefined;

@@ -13,6 +13,7 @@ import {
   annotationEnlargedAt,
   annotationInitialCluster,
   annotationPeerScheme,
+  annotationRequiredScc,
   annotationRole,
   annotationSize,
   annotationSource,
@@ -88,14 +89,19 @@ export function peerUrlSchemeOf({
 }
 
 export function reduceSet(set: StatefulSet, ownerUid: string): ObservedSet {
-  const own = set.spec?.template.spec?.containers.find(({ name }) => name === containerName);
+  const { metadata, spec } = set.spec?.template ?? {};
+  const own = spec?.containers.find(({ name }) => name === containerName);
+  const hasAssignedIds =
+    metadata?.annotations?.[annotationRequiredScc] !== undefined &&
+    spec?.securityContext?.fsGroup === undefined;
   return {
+    ...(hasAssignedIds && { hasAssignedIds }),
     uid: set.metadata.uid ?? "",
     digest: setDigest(set),
     controlled: isControlledBy(set, ownerUid),
     controller: controllerOf(set),
     image: own?.image,
-    memoryMiB: templateMemoryMiB(set.spec?.template.metadata),
+    memoryMiB: templateMemoryMiB(metadata),
     quotaBytes: quotaInArgs(own?.args),
     clientTls: own?.args?.some((arg) => arg.startsWith("--listen-client-urls=https:")),
     deleting: isDeleting(set),

@@ -87,9 +87,10 @@ function adoptedTls(facts: Facts, peerTls: boolean): LatchedTls {
 
 /** Running members keep their user ids, because a change would restart them. */
 function adoptedPlatform({ members, context: { platform = {} } }: Facts): LatchSet {
-  const isRunning = members.some((it) => it.statefulSet !== undefined);
+  const sets = members.flatMap((it) => it.statefulSet ?? []);
+  if (sets.length === 0) return platform;
   const { podIds: _, ...others } = platform;
-  return isRunning ? others : platform;
+  return sets.some((it) => it.hasAssignedIds) ? { ...others, podIds: "Assigned" } : others;
 }
 
 /** The image of most orphaned StatefulSets. Without any, it is latched once the cluster answers. */
