@@ -244,7 +244,16 @@ export class Checks {
       if (isNamed || given.length > 0 || owner.start.taken.some((it) => it.kind === "site"))
         return "another site's, by consent";
       const { life } = source.state;
-      const isSilent = life.endMs <= this.scene.world.nowMs && this.#served.get(life)?.isArchived;
+      const hasEnded = life.endMs <= this.scene.world.nowMs;
+      // This site has taken that line over before, and its user was asked then.
+      const isContinued = this.storages.present.some(
+        (it) =>
+          it.storage === source.storage &&
+          it.site === owner.site &&
+          it.state.life.descent.includes(life),
+      );
+      if (hasEnded && isContinued) return "another site's, which this site has continued";
+      const isSilent = hasEnded && this.#served.get(life)?.isArchived;
       served.mustShow = /"site":"Silent"/;
       return isSilent ? "another site's silent log" : undefined;
     }
