@@ -345,14 +345,14 @@ async function tell(
 ): Promise<void> {
   const { namespace = "", name } = pod.metadata;
   if (pod.metadata.labels?.[labelComponent] === "seed-job") {
-    const { phase } = pod.status ?? {};
-    if (phase === "Succeeded" || phase === "Failed") return;
+    if (hasEnded(pod)) return;
     const ending = (endings.get("seed-job") ?? succeeds)(pod);
     if (ending?.exitCode === 0) etcd.init(pod);
     return finish(pod, ending, write);
   }
   const end = endings.get(pod.metadata.labels?.[labelComponent] ?? "");
-  if (end !== undefined) return finish(pod, end(pod), write);
+  // Tests count the calls of `end` as runs, so it is not called for a pod that has ended.
+  if (end !== undefined) return hasEnded(pod) ? undefined : finish(pod, end(pod), write);
   const member = memberName(pod);
   if (name !== `${member}-0`) return; // A second replica cannot lock the data directory.
   if (etcd.stranded.has(member) && !isRunning(etcd, pod))
@@ -395,9 +395,7 @@ async function finish(
   ending: Ending | undefined,
   write: (status: object) => Promise<unknown>,
 ): Promise<void> {
-  const { phase } = pod.status ?? {};
-  if (phase === "Succeeded" || phase === "Failed") return;
-  if (ending === undefined && phase === "Running") return;
+  if (ending === undefined && pod.status?.phase === "Running") return;
   const container = { name: "quoin", image: "x", imageID: "x", ready: false, restartCount: 0 };
   const state = ending === undefined ? { running: {} } : { terminated: ending };
   const ended = ending?.exitCode === 0 ? "Succeeded" : "Failed";
@@ -406,6 +404,9 @@ async function finish(
     containerStatuses: [proxy, { ...container, state }],
   });
 }
+
+const hasEnded = ({ status }: Pod): boolean =>
+  status?.phase === "Succeeded" || status?.phase === "Failed";
 
 const isRunning = (etcd: FakeEtcd, pod: Pod): boolean =>
   etcd.running.get(memberName(pod))?.podUid === pod.metadata.uid;

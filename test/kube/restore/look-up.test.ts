@@ -44,12 +44,13 @@ function answer(end: (pod: Pod) => Ending): Map<string, readonly string[]> {
   return asked;
 }
 
+/** A Job is deleted before its pod, and the next `answer` would count that pod. */
 const noLookUps = (cluster: string) =>
-  until("the look-up Jobs to go", async () =>
-    (await owned<Job>(resources.jobs, cluster)).every(
-      (it) => !it.metadata.name.startsWith("look-up-"),
-    ),
-  );
+  until("the look-up Jobs and their pods to go", async () => {
+    const jobs = await owned<Job>(resources.jobs, cluster);
+    const pods = await owned<Pod>(resources.pods, cluster);
+    return [...jobs, ...pods].every((it) => !it.metadata.name.startsWith("look-up-"));
+  });
 
 const restoreWith = (name: string, pattern: RegExp): Promise<EtcdRestore> =>
   until(`${name} to show ${pattern}`, async () => {
