@@ -62,32 +62,42 @@ function passOwnTrailers(
   }
 }
 
-/** A read whose answer finds no room is dropped, and is passed on again when it is its turn. */
+/**
+ * An answer takes its place with its first bytes, which tell its size. A read whose answer finds no
+ * room is stopped then, and is passed on again when it is its turn.
+ */
 function relayUnary(upstream: Upstream, request: Uint8Array, call: UnaryCall): void {
   const { room } = call;
   let answer = emptyBytes;
   let place: Place | undefined;
+  let placedBytes = 0;
+  const admits = (bytes: number): boolean => {
+    if (room === undefined || bytes <= freeAnswerBytes || bytes === placedBytes) return true;
+    place ??= new Place(room, call, false);
+    if (room.tryTake(place, bytes) || !isRead(call.path, passed.request)) {
+      room.take(place, bytes);
+      placedBytes = bytes;
+      return true;
+    }
+    passed.abandon();
+    placedBytes = 0;
+    const requestBytes = passed.request.length;
+    if (!room.mayWait(place, requestBytes)) call.fail(Status.unavailable, tooManyText);
+    else room.wait(place, bytes, requestBytes, () => passed.repeat());
+    return false;
+  };
   const sink: CallSink = {
     backlogged: false,
+    arriving: admits,
     message: (bytes) => {
-      answer = bytes;
+      if (admits(bytes.length)) answer = bytes;
     },
     end: (failure, trailers) => {
-      const { length } = answer;
-      if (!failure && room !== undefined && length > freeAnswerBytes) {
-        place ??= new Place(room, call, false);
-        if (!room.tryTake(place, length) && isRead(call.path, passed.request)) {
-          answer = emptyBytes;
-          if (room.wait(place, length, passed.request.length, () => passed.repeat())) return;
-          call.fail(Status.unavailable, tooManyText);
-          return;
-        }
-        room.take(place, length);
-      }
       passOwnTrailers(trailers, call);
-      if (failure || length <= freeAnswerBytes) place?.done();
+      const needsPlace = failure === undefined && answer.length > freeAnswerBytes;
+      if (!needsPlace) place?.done();
       if (failure) call.fail(failure.status, failure.message);
-      else call.respond(answer, place);
+      else call.respond(answer, needsPlace ? place : undefined);
     },
   };
   const passed = new UpstreamCall(upstream, headOf(call), sink, request);

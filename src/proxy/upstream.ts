@@ -97,7 +97,14 @@ export class UpstreamCall {
     return this.#kept[0] ?? emptyBytes;
   }
 
-  /** Sends that request again, after the call has ended. */
+  /** Stops the member's answer, and tells the sink nothing more until `repeat`. */
+  abandon(): void {
+    this.#isOver = true;
+    this.#count();
+    this.#call?.cancel();
+  }
+
+  /** Sends that request again, after `abandon`. */
   repeat(): void {
     this.#isOver = this.#isCancelled;
     this.#attempts = 0;
@@ -141,6 +148,7 @@ export class UpstreamCall {
           get backlogged() {
             return sink.backlogged;
           },
+          arriving: (bytes) => sink.arriving?.(bytes),
           message: (bytes) => this.#receive(bytes),
           end: (failure, trailers) => {
             this.#call = undefined;

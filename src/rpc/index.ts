@@ -12,14 +12,11 @@ export { type MethodShape, responseWindow, shapesOf } from "./relay/records.ts";
 export { parseTimeout } from "./server/frames/request-head.ts";
 export type { RpcLimits } from "./server/limits/limits.ts";
 export { defaultLimits } from "./server/limits/limits.ts";
-export {
-  freeAnswerBytes,
-  largeAnswerBytes,
-  Place,
-  Room,
-  type SendReceipt,
-} from "./server/limits/room.ts";
+export { Outlet } from "./server/limits/outlet.ts";
+export { Place, type SendReceipt } from "./server/limits/place.ts";
+export { freeAnswerBytes, Room } from "./server/limits/room.ts";
 export { createUsageTable, Share } from "./server/limits/share.ts";
+export { queuedLength } from "./server/send-queue.ts";
 export type { SparedCalls } from "./server/server.ts";
 export { RpcServer } from "./server/server.ts";
 export { addStats } from "./server/stats.ts";

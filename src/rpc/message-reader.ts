@@ -38,6 +38,11 @@ export class MessageReader {
     return this.#prefixHave > 0;
   }
 
+  /** The length of the incomplete message, or 0 if none has begun. */
+  get announcedBytes(): number {
+    return this.#prefixHave === prefixBytes ? this.#length : 0;
+  }
+
   /** Bytes reserved for an incomplete message. */
   get heldBytes(): number {
     return this.#body?.length ?? 0;

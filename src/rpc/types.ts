@@ -3,7 +3,8 @@ import type * as net from "node:net";
 import type * as tls from "node:tls";
 import type { Clock, Logger } from "../ports/index.ts";
 import type { RpcLimits } from "./server/limits/limits.ts";
-import type { Room, SendReceipt } from "./server/limits/room.ts";
+import type { SendReceipt } from "./server/limits/place.ts";
+import type { Room } from "./server/limits/room.ts";
 import type { Share } from "./server/limits/share.ts";
 import type { StatusCode } from "./status.ts";
 
@@ -48,7 +49,7 @@ export interface BaseCall {
   readonly ended: boolean;
   /** True if a message sent now would wait until the client reads. Absent if the call cannot tell. */
   readonly isBlocked?: boolean;
-  /** Where a read waits before it builds its answer. A call without one never waits. */
+  /** Where a read or a stream waits before it builds an answer. A call without one never waits. */
   readonly room?: Room | undefined;
   /** Drops the client's unsent answers by closing its connection, also after the call has ended. */
   disconnect?(): void;
@@ -92,7 +93,7 @@ export interface StreamCall extends BaseCall {
   /**
    * Queues one message; it is always accepted, and its bytes must never change again. False means the queue is at its limit: stop until
    * `onDrain`. A connection whose streams exceed `RpcLimits.connectionQueueBytes` is closed.
-   * A receipt is done when the queue is empty, or when a later message brings another.
+   * A receipt also covers the earlier messages that have none.
    */
   send(message: MessageBytes, receipt?: SendReceipt): boolean;
   /** Sends the response headers now, without a message (a client may wait for them). */
@@ -191,6 +192,8 @@ export interface RpcServerOptions {
   readonly share?: Share | undefined;
   /** While this is true, HTTP/2 connections pause. Call `readOn` when it may have become false. */
   readonly isBehind?: () => boolean;
+  /** The requests that wait for the handlers. Above `serverHeldBytes`, new calls are refused. */
+  readonly backlogBytes?: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called at the end of every call, for latency histograms; leave out unless wanted. */

@@ -61,6 +61,8 @@ export interface MemberOptions extends MemberFlags {
   readonly tierBytes: number | undefined;
   /** Budget of the key index and the leases, for the memory alarm. Undefined: no limit. */
   readonly stateBudgetBytes?: number | undefined;
+  /** Memory for the events that wait for all watchers together. Default: 32 MiB. */
+  readonly watchQueueBytes?: number | undefined;
   /** The part of V8's heap that leases may fill before that alarm. Undefined: no limit. */
   readonly leaseHeapBytes?: number | undefined;
   /** Size of the memory tier's slabs. Simulations use less than the default. */

@@ -35,7 +35,7 @@ test("events of a watcher are encoded as the generated codec does", () => {
           ...answer,
           compactRevision: 0 as Revision,
         });
-        assert.deepEqual(bulk.watchEvents(header, record), expected);
+        assert(Buffer.concat([bulk.watchEvents(header, record)].flat()).equals(expected));
       }
     }
   }
@@ -51,4 +51,11 @@ test("renewals are encoded as the generated codec does, those of no lease too", 
       }
     }
   }
+});
+
+test("a large event is sent without a copy", () => {
+  const events = [Buffer.alloc(10), Buffer.alloc(100_000), Buffer.alloc(10)];
+  const record = { ...rpcpb.newWatchResponse(), revision: 1, events };
+  const parts = [new BulkResponses().watchEvents(rpcpb.newResponseHeader(), record)].flat();
+  assert.deepEqual([parts.length, parts[1] === events[1]], [3, true]);
 });

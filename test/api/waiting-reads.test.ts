@@ -63,7 +63,7 @@ async function start(t: TestContext, limits: Partial<RpcLimits> = {}) {
     waiting: (reads: number) =>
       until(`${reads} reads to wait`, () => Math.round(room.waitingBytes / 1050) === reads),
     emptied: () =>
-      until("an empty room", () => room.largeBytes + room.smallBytes + room.waitingBytes === 0),
+      until("an empty room", () => room.bytes.main + room.bytes.express + room.waitingBytes === 0),
   };
 }
 

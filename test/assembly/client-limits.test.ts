@@ -19,6 +19,7 @@ test("only clients that would not fit in the memory limit are refused", () => {
   assert.equal(limitsIn(2304).calls, unlimited.calls);
   // The operator's smallest default.
   assert.ok(limitsIn(1434).calls > 150_000);
+  assert.equal(clientLimits(flags, 1024 * 2 ** 20, 1).calls, limitsIn(1024).calls / 2);
   assert.equal(limitsIn(512).calls, 32_768);
   assert.equal(limitsIn(128).calls, 32_768);
 });

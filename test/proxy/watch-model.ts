@@ -156,6 +156,7 @@ export class WatchClient {
   readonly metadata = { get: (name: string) => (name === "token" ? this.token : undefined) };
   onMessage: StreamCall["onMessage"];
   onCancel: StreamCall["onCancel"];
+  onDrain: StreamCall["onDrain"];
   readonly token: string;
   readonly watches = new Map<WatchId, ClientWatch>();
   readonly unread: rpcpb.WatchResponse[] = [];
@@ -216,6 +217,7 @@ export class WatchClient {
   read(): boolean {
     const response = this.unread.shift();
     if (response === undefined) return false;
+    if (this.unread.length === unreadMax - 1) this.onDrain?.();
     const before = this.#fragments[0];
     assert(!before || before.watchId === response.watchId, "a response between fragments");
     const wantsFragments = this.watches.get(response.watchId)?.request.fragment;

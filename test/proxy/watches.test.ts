@@ -6,6 +6,7 @@ import { seededRandom } from "../../rigs/random.ts";
 import type { Revision, WatchId } from "../../src/core/types.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { Merger } from "../../src/proxy/watch/merger.ts";
+import { OutboxMemory } from "../../src/proxy/watch/outbox.ts";
 import { WatchRelay } from "../../src/proxy/watch/relay.ts";
 import type { StreamCall } from "../../src/rpc/index.ts";
 import { History, MemberStream, unreadMax, WatchClient } from "./watch-model.ts";
@@ -19,13 +20,14 @@ class Story {
   #streams: MemberStream[] = [];
   #clients: WatchClient[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, outboxes = new OutboxMemory()) {
     this.#below = seededRandom(seed).below;
-    this.merger = new Merger((head, sink) => {
+    const open: Merger["open"] = (head, sink) => {
       const stream = new MemberStream(this.history, head, sink, this.#below(3));
       this.#streams.push(stream);
       return stream;
-    }, roomBytes);
+    };
+    this.merger = new Merger(open, roomBytes, outboxes);
   }
 
   get streams(): MemberStream[] {
@@ -114,13 +116,16 @@ test("each watcher gets its events once and in order, whatever the others do", (
   const first = Number(process.env["FUZZ_SEED"] ?? 1);
   let spared = 0;
   for (let seed = first; seed < first + Number(process.env["FUZZ_COUNT"] ?? 60); seed++) {
-    const story = new Story(seed);
+    const sizes = [1, 2000, 1e9];
+    const outboxes = new OutboxMemory(sizes[seed % 3], sizes[Math.floor(seed / 3) % 3]);
+    const story = new Story(seed, outboxes);
     try {
       for (let i = 0; i < 3000; i++) story.step();
       story.settle();
       for (const client of story.clients) client.onCancel?.("connection");
       const { groups, freeBytes } = story.merger;
       assert.deepEqual([story.streams.length, groups.size, freeBytes], [0, 0, roomBytes]);
+      assert.equal(outboxes.waiting.size, 0);
     } catch (error) {
       throw new Error(`FUZZ_SEED=${seed}`, { cause: error });
     }
@@ -130,7 +135,8 @@ test("each watcher gets its events once and in order, whatever the others do", (
 });
 
 test("a stalled follower holds a bounded queue, catches up, and follows again", () => {
-  const story = new Story(1);
+  const outboxes = new OutboxMemory(5000);
+  const story = new Story(1, outboxes);
   const clients = [story.connect("ann"), story.connect("ann"), story.connect("ann")];
   const watchesOnMembers = (): number => story.streams.flatMap((it) => [...it.watches]).length;
   const write = (stalled: readonly WatchClient[]): void => {
@@ -142,6 +148,7 @@ test("a stalled follower holds a bounded queue, catches up, and follows again", 
   assert.equal(watchesOnMembers(), 1);
   for (let i = 0; i < 100; i++) write(clients.slice(0, 1));
   assert.equal(clients[0]?.unread.length, unreadMax);
+  assert.deepEqual([outboxes.waiting.size, watchesOnMembers()], [0, 1]);
   story.settle();
   write([]);
   assert.equal(watchesOnMembers(), 1);

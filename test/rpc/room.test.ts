@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seededRandom } from "../../rigs/random.ts";
 import { Place, Room } from "../../src/rpc/index.ts";
-import { largeAnswerBytes, slowStallMs, stallMs } from "../../src/rpc/server/limits/room.ts";
+import { sharedStallMs, slowStallMs, stallMs } from "../../src/rpc/server/limits/stalls.ts";
 import { ManualClock } from "../operator/runtime/manual-clock.ts";
 
 const KiB = 1024;
@@ -35,7 +35,7 @@ interface Read {
   ticket: number;
 }
 
-const isLarge = ({ asked }: Read): boolean => asked >= largeAnswerBytes;
+const isInMain = ({ place }: Read): boolean => place.part === "main";
 const sum = (reads: readonly Read[], most = Number.POSITIVE_INFINITY): number =>
   reads.reduce((bytes, { asked }) => bytes + Math.min(asked, most), 0);
 
@@ -47,7 +47,7 @@ class Story {
   readonly #clients: Client[];
   #warnings = 0;
   #tickets = 0;
-  /** The last time at which a large read got its turn, a reader took bytes, or a client was closed. */
+  /** The last time at which a read got its turn in the main part, a reader took bytes there, or a client was closed. */
   #progressMs = 0;
 
   constructor(seed: number) {
@@ -70,8 +70,8 @@ class Story {
       this.#check();
     }
     for (const read of this.#reads()) this.#end(read);
-    const { largeBytes, smallBytes, waitingBytes } = this.#room;
-    assert.deepEqual([largeBytes, smallBytes, waitingBytes], [0, 0, 0]);
+    const { bytes, waitingBytes } = this.#room;
+    assert.deepEqual([bytes.main, bytes.express, waitingBytes], [0, 0, 0]);
     assert.equal(this.#warnings, this.seen.closings);
   }
 
@@ -82,15 +82,18 @@ class Story {
 
   #reads = (): Read[] => this.#clients.flatMap(({ reads }) => [...reads]);
   #readersHaveReads = (): boolean => this.#reads().some(({ client }) => client.rate > 0);
-  #holders = (large: boolean, reads: Iterable<Read> = this.#reads()): Read[] =>
-    [...reads].filter((read) => read.state !== "waiting" && isLarge(read) === large);
+  #holders = (inMain: boolean, reads: Iterable<Read> = this.#reads()): Read[] =>
+    [...reads].filter((read) => read.state !== "waiting" && isInMain(read) === inMain);
 
   #act(client: Client): void {
     const choice = this.#below(40);
     if (choice === 0) client.rate = 0;
     else if (choice < 4) {
       const leaving = [...client.reads][this.#below(client.reads.size + 1)];
-      if (leaving !== undefined) this.#end(leaving);
+      if (leaving === undefined) return;
+      // The room cannot tell a cancelled answer from one that was taken.
+      if (leaving.state === "sending") this.#progressMs = this.#clock.nowMs();
+      this.#end(leaving);
     } else if (choice < 12) {
       const most = [MiB / 2, 4 * MiB, 30 * MiB, 120 * MiB][this.#below(4)]!;
       const count = 1 + this.#below(most < MiB ? 80 : 4);
@@ -111,49 +114,46 @@ class Story {
       ticket: 0,
     };
     const isLong = bytes > 4 * MiB || this.#below(50) === 0;
-    const isAlone = [...client.reads].every(isLarge);
     client.reads.add(read);
-    const isAdmitted = this.#ask(read, isLong ? this.#room.guessBytes : bytes);
-    if (isAlone && !isLarge(read)) assert(isAdmitted, "a small read waits only for its like");
+    this.#ask(read, isLong ? this.#room.guessBytes : bytes);
   }
 
   #ask(read: Read, bytes: number): boolean {
-    const held = read.state === "building" && isLarge(read) === bytes >= largeAnswerBytes;
-    const isGrowing = !held || bytes > read.asked;
+    const hasTurn = read.state === "building";
+    const isGrowing = !hasTurn || bytes > (9 / 8) * read.asked;
     read.state = "waiting";
     read.asked = bytes;
-    if (!held) read.ticket = ++this.#tickets;
+    read.ticket = hasTurn ? 0 : ++this.#tickets;
     if (this.#room.tryTake(read.place, bytes)) {
-      if (held) read.ticket = 0;
       this.#admit(read, isGrowing);
       return true;
     }
     read.ticket = ++this.#tickets;
     this.seen.waits++;
-    assert(this.#room.wait(read.place, bytes, 100, () => this.#admit(read, true)));
+    assert(this.#room.mayWait(read.place, 100));
+    this.#room.wait(read.place, bytes, 100, () => this.#admit(read, true));
     return false;
   }
 
   #admit(read: Read, isGrowing: boolean): void {
     assert(read.client.reads.has(read), "a read that has left gets no turn");
-    const large = isLarge(read);
-    const line = [...read.client.reads].filter((other) => isLarge(other) === large);
-    const isPassing = line.some((it) => it.state === "waiting" && it.ticket < read.ticket);
-    assert(!isPassing, "a line keeps its order");
-    if (isGrowing) {
-      assert(sum(this.#holders(large, line), lineBytes / 2) < lineBytes, "a line is bounded");
-      const others = sum(this.#holders(true));
-      assert(!large || others === 0 || others + read.asked <= 0.75 * limitBytes, "so is the room");
-    }
+    const line = [...read.client.reads];
+    const others = sum(this.#holders(isInMain(read)));
+    if (isGrowing && isInMain(read)) {
+      const isPassing = line.some((it) => it.state === "waiting" && it.ticket < read.ticket);
+      assert(!isPassing, "a line keeps its order");
+      assert(sum(this.#holders(true, line), lineBytes / 2) < lineBytes, "a line is bounded");
+      assert(others === 0 || others + read.asked <= 0.75 * limitBytes, "so is the main part");
+    } else if (isGrowing) assert(others + read.asked <= limitBytes / 8, "and the express part");
     read.state = "building";
-    if (large) this.#progressMs = this.#clock.nowMs();
+    if (isInMain(read)) this.#progressMs = this.#clock.nowMs();
   }
 
   /** Builds some of the client's answers, and sends it what it takes. */
   #work(client: Client): void {
     for (const read of client.reads) {
       if (read.state !== "building") continue;
-      if (isLarge(read)) this.#progressMs = this.#clock.nowMs();
+      if (isInMain(read)) this.#progressMs = this.#clock.nowMs();
       if (this.#below(3) > 0 || !this.#ask(read, read.bytes)) continue;
       this.#room.take(read.place, read.bytes);
       read.place.sent(0);
@@ -164,7 +164,7 @@ class Story {
       const bytes = Math.min(read.unsent, Math.ceil(client.rate / sending.length));
       read.place.sent(bytes);
       read.unsent -= bytes;
-      if (isLarge(read)) this.#progressMs = this.#clock.nowMs();
+      if (isInMain(read)) this.#progressMs = this.#clock.nowMs();
       if (read.unsent > 0) continue;
       this.seen.answers++;
       this.#end(read);
@@ -180,7 +180,7 @@ class Story {
     const at = this.#clients.indexOf(client);
     if (at < 0) return;
     assert.equal(client.rate, 0, "a client that reads is never closed");
-    const isWanted = this.#reads().some((read) => read.state === "waiting" && isLarge(read));
+    const isWanted = this.#reads().some((read) => read.state === "waiting");
     const hasCompany = this.#reads().some((read) => read.client !== client);
     assert(isWanted && hasCompany, "a client is closed only to make room for others");
     for (const read of client.reads) this.#end(read);
@@ -190,14 +190,15 @@ class Story {
   }
 
   #check(): void {
-    assert.equal(this.#room.largeBytes, sum(this.#holders(true)));
-    assert.equal(this.#room.smallBytes, sum(this.#holders(false)));
-    const isHeldUp = this.#reads().some(
-      (read) => read.state === "waiting" && isLarge(read) && read.client.rate > 0,
-    );
+    assert.equal(this.#room.bytes.main, sum(this.#holders(true)));
+    assert.equal(this.#room.bytes.express, sum(this.#holders(false)));
+    const isHeldUp = this.#reads().some((read) => read.state === "waiting" && read.client.rate > 0);
     if (!isHeldUp) return;
     const idleMs = this.#clock.nowMs() - this.#progressMs;
-    assert(idleMs <= stallMs + 500, `a reader has waited ${idleMs} ms for stalled clients alone`);
+    assert(
+      idleMs <= slowStallMs + 500,
+      `a reader has waited ${idleMs} ms for stalled clients alone`,
+    );
   }
 }
 
@@ -217,7 +218,7 @@ test("readers get all answers, within the bounds, whatever other clients do", ()
   if (count >= 40) assert(Math.min(...Object.values(seen)) > count, JSON.stringify(seen));
 });
 
-test("smaller answers do not pass one that waits for the whole room", () => {
+test("only answers that fit the express part pass one that waits for the whole room", () => {
   const clock = new ManualClock();
   const logger = { warn: () => undefined };
   const room = new Room({ clock, logger, limitBytes, waitingBytesMax: MiB });
@@ -231,8 +232,9 @@ test("smaller answers do not pass one that waits for the whole room", () => {
   };
   const places = [ask("first", 2 * MiB), ask("huge", 100 * MiB)];
   ask("last", 2 * MiB);
-  for (const expected of [["first"], ["first", "huge"], ["first", "huge", "last"]]) {
-    assert.deepEqual(turns, expected);
+  ask("small", 100 * KiB);
+  for (const expected of [[], ["huge"], ["huge", "last"]]) {
+    assert.deepEqual(turns, ["first", "small", ...expected]);
     places.shift()?.done();
     clock.advance(stepMs);
   }
@@ -252,7 +254,7 @@ function contested() {
   holder.sent(0);
   room.wait(new Place(room, { peer: { address: "next" } }, false), 20 * MiB, 0, () => undefined);
   clock.advance(stepMs);
-  return { clock, holder, isClosed: () => isClosed };
+  return { clock, room, holder, isClosed: () => isClosed };
 }
 
 function pass(clock: ManualClock, ms: number): void {
@@ -278,4 +280,37 @@ test("a client that takes its answer in ever larger steps is closed only when it
   }
   pass(clock, slowStallMs + 500);
   assert(isClosed());
+});
+
+test("a client gets more time while others use the link", () => {
+  const { clock, room, isClosed } = contested();
+  const other = new Place(room, { peer: { address: "other" } }, false);
+  room.take(other, 4 * MiB);
+  for (let passedMs = 0; passedMs < sharedStallMs + 1000; passedMs += 1000) {
+    assert.equal(isClosed(), passedMs >= sharedStallMs);
+    other.sent(64 * KiB);
+    pass(clock, 1000);
+  }
+});
+
+test("a client cannot keep a large answer unread by taking small ones", () => {
+  const { clock, room, holder, isClosed } = contested();
+  for (let passedMs = 0; passedMs < stallMs + 500; passedMs += stepMs) {
+    const small = new Place(room, holder.call, false);
+    assert(room.tryTake(small, 100 * KiB));
+    small.sent(100 * KiB);
+    small.done();
+    clock.advance(stepMs);
+  }
+  assert(isClosed());
+});
+
+test("a fleet's lists stay within the limit, and a small read passes them", () => {
+  const logger = { warn: () => undefined };
+  const room = new Room({ clock: new ManualClock(), logger, limitBytes, waitingBytesMax: MiB });
+  const ask = (bytes: number): boolean =>
+    room.tryTake(new Place(room, { peer: { address: "agent" } }, false), bytes);
+  for (const bytes of [900_000, 60_000]) for (let i = 0; i < 5000; i++) ask(bytes);
+  assert(room.bytes.main + room.bytes.express <= (7 / 8) * limitBytes);
+  assert.deepEqual([ask(60_000), ask(5000)], [false, true]);
 });

@@ -489,3 +489,35 @@ test("a server that has caught up spreads its paused connections over turns", as
   assert.ok(calls.length > 40 && calls.length < 80, `${calls.length} calls`);
   await until("all calls", () => calls.length === 80);
 });
+
+test("beyond the memory for paused sockets, a server that is behind reads on and refuses large reads first", async (t) => {
+  const keep = held();
+  const state = { isBehind: false, backlogBytes: 0 };
+  const serverHeldBytes = 100_000;
+  const { server, port } = await start(
+    t,
+    { "/t/Keep": keep },
+    {
+      limits: { serverHeldBytes },
+      isBehind: () => state.isBehind,
+      backlogBytes: () => state.backlogBytes,
+    },
+  );
+  const [paused, other] = [new RawClient(t, port), new RawClient(t, port)];
+  paused.request(1, "/t/Keep", Buffer.alloc(0));
+  const { socket } = (await until("the first call", () => keep.calls[0])).peer;
+  state.isBehind = true;
+  paused.request(3, "/t/Keep", Buffer.alloc(0));
+  await until("the socket to pause", () => socket.isPaused());
+  other.request(1, "/t/Keep", Buffer.alloc(0));
+  await until("the call that cannot wait", () => keep.calls.length === 2);
+  server.readOn();
+  await until("the paused call", () => keep.calls.length === 3);
+  const refuses = (backlogBytes: number): boolean[] => {
+    state.backlogBytes = backlogBytes;
+    return [100, 60_000].map((readBytes) => server.isOverrun(readBytes));
+  };
+  assert.deepEqual(refuses(serverHeldBytes), [false, false]);
+  assert.deepEqual(refuses(serverHeldBytes + 1), [false, true]);
+  assert.deepEqual(refuses(2 * serverHeldBytes + 1), [true, true]);
+});

@@ -15,6 +15,8 @@ import {
   type LocalReply,
   type LocalStream,
   type Origin,
+  type SlowClient,
+  type StreamSink,
 } from "../local/index.ts";
 import { commonNameOf } from "../v3/access.ts";
 import { ClientMemory, type HeldBytes } from "./client-memory.ts";
@@ -145,9 +147,12 @@ export class Gateway {
         })
         .finally(() => receipt?.done());
     };
-    const outlet = { room: this.#room, disconnect: () => void response.destroy() };
-    const cancel = this.#client.unary(method.path, message, origin, reply, outlet);
+    const cancel = this.#client.unary(method.path, message, origin, reply, this.#slow(response));
     response.on("close", cancel);
+  }
+
+  #slow(connection: { destroy(): unknown }): SlowClient {
+    return { room: this.#room, disconnect: () => void connection.destroy() };
   }
 
   /** Sends a unary response. Rejects if it cannot be converted to JSON. */
@@ -225,14 +230,16 @@ export class Gateway {
   #stream(method: ServiceMethod, request: HttpRequest, response: HttpResponse): void {
     const answers = new StreamAnswer(method, response);
     const feed = new RequestFeed(request, this.#options.clock);
-    const stream = this.#client.stream(method.path, this.#origin(request), {
+    const sink: StreamSink = {
       message: (bytes) => {
         if (!answers.send(bytes)) stream.readable = false;
         if (answers.isOver) stream.cancel();
       },
       end: (failure) => answers.end(failure),
       hold: (isHeld) => feed.hold(isHeld),
-    });
+    };
+    const origin = this.#origin(request);
+    const stream = this.#client.stream(method.path, origin, sink, this.#slow(response));
     response.on("drain", () => {
       stream.readable = true;
     });
@@ -333,7 +340,7 @@ export class Gateway {
     });
     const feed = new RequestFeed(end, this.#options.clock);
     if (bearer !== undefined) request.headers.authorization = `Bearer ${bearer}`;
-    const stream = this.#client.stream(method.path, this.#origin(request), {
+    const sink: StreamSink = {
       message: (bytes) => {
         try {
           if (!end.send(`{"result":${method.toJson(bytes)}}`)) stream.readable = false;
@@ -343,7 +350,9 @@ export class Gateway {
       },
       end: fail,
       hold: (isHeld) => feed.hold(isHeld),
-    });
+    };
+    const origin = this.#origin(request);
+    const stream = this.#client.stream(method.path, origin, sink, this.#slow(socket));
   }
 
   /** Writes a request to the stream. `stop` must end the stream. */

@@ -7,6 +7,7 @@ import {
   type MessageBytes,
   type Metadata,
   type RemoteEnd,
+  type Room,
   Status,
   type StatusCode,
 } from "../../rpc/index.ts";
@@ -25,6 +26,12 @@ export interface LocalFailure {
   readonly message: string;
 }
 
+/** For a caller that passes the responses on to a client, which may be slow. */
+export interface SlowClient {
+  readonly room: Room;
+  disconnect(): void;
+}
+
 /** A call that ends once: by an answer, a failure, its deadline or its caller. */
 export abstract class LocalCall {
   readonly path: string;
@@ -34,10 +41,12 @@ export abstract class LocalCall {
   readonly deadlineMs: number;
   onCancel: ((reason: CancelReason) => void) | undefined;
   protected readonly clock: Clock;
+  readonly #client: SlowClient | undefined;
   #ended = false;
   #stopTimer: (() => void) | undefined;
 
-  constructor(path: string, origin: Origin, clock: Clock) {
+  constructor(path: string, origin: Origin, clock: Clock, client?: SlowClient) {
+    this.#client = client;
     this.path = path;
     this.peer = origin.peer;
     this.metadata = origin.metadata;
@@ -51,6 +60,14 @@ export abstract class LocalCall {
 
   get ended(): boolean {
     return this.#ended;
+  }
+
+  get room(): Room | undefined {
+    return this.#client?.room;
+  }
+
+  disconnect(): void {
+    this.#client?.disconnect();
   }
 
   /** Local calls discard headers and trailers. */

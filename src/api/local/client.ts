@@ -4,28 +4,21 @@ import type { Clock } from "../../ports/index.ts";
 import {
   type MessageBytes,
   type Method,
-  type Room,
   type SendReceipt,
   Status,
   type UnaryCall,
 } from "../../rpc/index.ts";
-import { joined, LocalCall, type LocalFailure, type Origin } from "./call.ts";
+import { joined, LocalCall, type LocalFailure, type Origin, type SlowClient } from "./call.ts";
 import { LocalStream, type StreamSink } from "./stream.ts";
 
 export type { LocalFailure, Origin } from "./call.ts";
 
-/** Receives either a failure or a response. Only a caller with an `Outlet` gets a receipt. */
+/** Receives either a failure or a response. Only a caller with a `SlowClient` gets a receipt. */
 export type LocalReply = (
   failure: LocalFailure | undefined,
   message?: Uint8Array,
   receipt?: SendReceipt,
 ) => void;
-
-/** For a caller that passes the response on to a client, which may be slow. */
-interface Outlet {
-  readonly room: Room;
-  disconnect(): void;
-}
 
 /** Calls the methods that the server serves, as a client on this machine would. */
 export class LocalClient {
@@ -43,9 +36,9 @@ export class LocalClient {
     request: Uint8Array,
     origin: Origin,
     reply: LocalReply,
-    outlet?: Outlet,
+    client?: SlowClient,
   ): () => void {
-    const call = new LocalUnary(path, origin, this.#clock, reply, outlet);
+    const call = new LocalUnary(path, origin, this.#clock, reply, client);
     const method = this.#methods.get(path);
     if (method?.kind === "unary") call.guard(() => method.handle(request, call));
     else call.fail(Status.unimplemented, `unknown method ${path}`);
@@ -53,8 +46,8 @@ export class LocalClient {
   }
 
   /** Opens a stream; the answers go to `sink`, in later turns. */
-  stream(path: string, origin: Origin, sink: StreamSink): LocalStream {
-    const call = new LocalStream(path, origin, this.#clock, sink);
+  stream(path: string, origin: Origin, sink: StreamSink, client?: SlowClient): LocalStream {
+    const call = new LocalStream(path, origin, this.#clock, sink, client);
     const method = this.#methods.get(path);
     if (method?.kind === "stream") call.guard(() => method.open(call));
     else call.fail(Status.unimplemented, `unknown method ${path}`);
@@ -64,20 +57,10 @@ export class LocalClient {
 
 class LocalUnary extends LocalCall implements UnaryCall {
   readonly #reply: LocalReply;
-  readonly #outlet: Outlet | undefined;
 
-  constructor(path: string, origin: Origin, clock: Clock, reply: LocalReply, outlet?: Outlet) {
-    super(path, origin, clock);
+  constructor(path: string, origin: Origin, clock: Clock, reply: LocalReply, client?: SlowClient) {
+    super(path, origin, clock, client);
     this.#reply = reply;
-    this.#outlet = outlet;
-  }
-
-  get room(): Room | undefined {
-    return this.#outlet?.room;
-  }
-
-  disconnect(): void {
-    this.#outlet?.disconnect();
   }
 
   respond(message: MessageBytes, receipt?: SendReceipt): void {

@@ -1,8 +1,8 @@
 /** An in-process gRPC stream with backpressure in both directions. */
 
 import type { Clock } from "../../ports/index.ts";
-import type { MessageBytes, StreamCall } from "../../rpc/index.ts";
-import { joined, LocalCall, type LocalFailure, type Origin } from "./call.ts";
+import type { MessageBytes, SendReceipt, StreamCall } from "../../rpc/index.ts";
+import { joined, LocalCall, type LocalFailure, type Origin, type SlowClient } from "./call.ts";
 
 /** The client's callbacks. `message` and `end` never run inside a method of the stream. */
 export interface StreamSink {
@@ -27,7 +27,10 @@ export class LocalStream extends LocalCall implements StreamCall {
   #onEnd: (() => void) | undefined;
   readonly #inbox: Uint8Array[] = [];
   #inboxEnded = false;
-  readonly #outbox: Uint8Array[] = [];
+  readonly #outbox: { readonly bytes: Uint8Array; readonly receipt: SendReceipt | undefined }[] =
+    [];
+  /** The receipt of the message that made the sink pause. Its client has yet to take it. */
+  #untaken: SendReceipt | undefined;
   #outcome: { readonly failure: LocalFailure | undefined } | undefined;
   #queuedBytes = 0;
   #drainOwed = false;
@@ -36,8 +39,8 @@ export class LocalStream extends LocalCall implements StreamCall {
   #isHeld = false;
   #scheduled = false;
 
-  constructor(path: string, origin: Origin, clock: Clock, sink: StreamSink) {
-    super(path, origin, clock);
+  constructor(path: string, origin: Origin, clock: Clock, sink: StreamSink, client?: SlowClient) {
+    super(path, origin, clock, client);
     this.#sink = sink;
   }
 
@@ -61,6 +64,13 @@ export class LocalStream extends LocalCall implements StreamCall {
   set readable(isReadable: boolean) {
     this.#isReadable = isReadable;
     if (isReadable) this.#schedule();
+  }
+
+  /** Also drops the responses that the sink has not got. */
+  override cancel(): void {
+    super.cancel();
+    this.#taken();
+    for (const { receipt } of this.#outbox.splice(0)) receipt?.done();
   }
 
   // ---- the handler's side
@@ -91,10 +101,14 @@ export class LocalStream extends LocalCall implements StreamCall {
     return !this.ended && this.#queuedBytes < queueBytesMax;
   }
 
-  send(message: MessageBytes): boolean {
-    if (this.ended) return false;
+  send(message: MessageBytes, receipt?: SendReceipt): boolean {
+    if (this.ended) {
+      receipt?.done();
+      return false;
+    }
     const bytes = joined(message);
-    this.#outbox.push(bytes);
+    this.#outbox.push({ bytes, receipt });
+    receipt?.sent(0);
     this.#queuedBytes += bytes.byteLength;
     this.#schedule();
     if (!this.writable) this.#drainOwed = true;
@@ -159,12 +173,19 @@ export class LocalStream extends LocalCall implements StreamCall {
     this.guard(() => onEnd?.());
   }
 
+  #taken(): void {
+    this.#untaken?.done();
+    this.#untaken = undefined;
+  }
+
   #deliverOut(): void {
     while (this.#isReadable) {
+      this.#taken();
       const message = this.#outbox.shift();
       if (message === undefined) break;
-      this.#queuedBytes -= message.byteLength;
-      this.#sink.message(message);
+      this.#queuedBytes -= message.bytes.byteLength;
+      this.#untaken = message.receipt;
+      this.#sink.message(message.bytes);
     }
     if (this.#outbox.length > 0) return;
     if (this.#outcome !== undefined) {

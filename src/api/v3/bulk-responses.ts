@@ -2,6 +2,8 @@
 import type { WatchRecord } from "../../core/mvcc/index.ts";
 import { type LeaseId, noLease } from "../../core/types.ts";
 import { rpcpb, sizeCounter, sizeId, sizeU32, Writer } from "../../proto/index.ts";
+import type { MessageBytes } from "../../rpc/index.ts";
+import { referenceBytes } from "./long-answers.ts";
 
 /** Field 1 of every response. */
 const headerTag = 0x0a;
@@ -21,23 +23,37 @@ export class BulkResponses {
   #term = -1;
   #field: Uint8Array = new Uint8Array(0);
 
-  /** Encodes a WatchResponse that has only events. The bytes equal those of `rpcpb`. */
-  watchEvents(header: rpcpb.ResponseHeader, record: WatchRecord): Uint8Array {
+  /**
+   * Encodes a WatchResponse that has only events. The bytes equal those of `rpcpb`. Large events are
+   * not copied, so all watchers share them.
+   */
+  watchEvents(header: rpcpb.ResponseHeader, record: WatchRecord): MessageBytes {
     const { watchId, events } = record;
     const field = this.#fieldOf(header);
     let size = field.length + (watchId === 0 ? 0 : 1 + sizeCounter(watchId));
-    for (const event of events) size += 1 + sizeU32(event.length) + event.length;
+    for (const { length } of events) {
+      size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
+    }
     const w = new Writer(size);
     put(w, field);
     if (watchId !== 0) {
       w.u32(watchIdTag);
       w.counter(watchId);
     }
+    let parts: Uint8Array[] | undefined;
+    let from = 0;
     for (const event of events) {
       w.u32(eventTag);
-      w.blob(event);
+      if (event.length < referenceBytes) w.blob(event);
+      else {
+        w.u32(event.length);
+        parts ??= [];
+        parts.push(w.bytes.subarray(from, w.pos), event);
+        from = w.pos;
+      }
     }
-    return w.bytes;
+    if (parts !== undefined && from < size) parts.push(w.bytes.subarray(from));
+    return parts ?? w.bytes;
   }
 
   /** A LeaseKeepAliveResponse, as `rpcpb` encodes it. */

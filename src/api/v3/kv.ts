@@ -29,7 +29,7 @@ import {
 import { type GuardedRead, guardedRead, identify } from "./access.ts";
 import { type Answer, header, unary } from "./context.ts";
 import { hideV2, hideV2InTxn } from "./hide-v2.ts";
-import { LongAnswer, needTurns } from "./long-answers.ts";
+import { fillBuffer, LongAnswer } from "./long-answers.ts";
 import { encodeInTurns, isLong } from "./long-txn-answers.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
 import type { ApiContext } from "./types.ts";
@@ -92,9 +92,6 @@ const rangeMethod = (ctx: ApiContext): Method =>
     { ...ofKey, onLearner: (request) => request.serializable },
   );
 
-/** A response with at least this many keys is encoded into pooled buffers. */
-const longKeys = 64;
-
 /** Encodes a range response. A long one is encoded one slice per turn of the event loop. */
 function encodeRange(
   ctx: ApiContext,
@@ -104,7 +101,7 @@ function encodeRange(
 ): void {
   const { kvs, more, count, revision } = result;
   const all = rangeResponse(result, header(ctx, revision));
-  if (kvs.length < longKeys && !needTurns(kvs)) {
+  if (!fillBuffer(kvs)) {
     reply(undefined, rpcpb.encodeEncodedRangeResponse(all), result);
     return;
   }

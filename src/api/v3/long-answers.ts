@@ -7,11 +7,12 @@ import { LentMessage } from "../../rpc/index.ts";
 
 /** RangeResponse: kvs. */
 export const kvTag = 0x12;
-const bufferBytes = 256 * 1024;
+/** The unused end of an answer's last buffer is counted nowhere, so buffers are small. */
+const bufferBytes = 64 * 1024;
 /** Buffers kept for later, 32 MiB of them. */
-const spareMost = 128;
+const spareMost = 512;
 /** A key-value of at least this size is sent by reference, not copied. */
-const referenceBytes = 8 * 1024;
+export const referenceBytes: number = 8 * 1024;
 /** The most bytes that a field's tag and length take. */
 const headMost = 6;
 
@@ -52,6 +53,10 @@ export function needTurns(messages: readonly Uint8Array[]): boolean {
   budget.add(messages);
   return budget.isExceeded;
 }
+
+/** Whether a `LongAnswer` is worth its buffer for these messages. */
+export const fillBuffer = (messages: readonly Uint8Array[]): boolean =>
+  messages.length > messagesOfTurn || sizeOfKvs(messages) >= bufferBytes;
 
 /** Builds a message that has a long repeated field, such as `kvs` of a RangeResponse. */
 export class LongAnswer {

@@ -1,12 +1,9 @@
 /** A call's turn to build a large answer (src/rpc/DESIGN.md#room-for-answers). */
-import {
-  type BaseCall,
-  freeAnswerBytes,
-  largeAnswerBytes,
-  Place,
-  type SendReceipt,
-} from "../../rpc/index.ts";
+import { type BaseCall, freeAnswerBytes, Place, type SendReceipt } from "../../rpc/index.ts";
 import type { AnswerTurn } from "../../server/index.ts";
+
+/** A read of several turns takes a place once it has found this much. */
+const longReadBytes = 1024 * 1024;
 
 export abstract class Turn implements AnswerTurn {
   readonly #call: BaseCall;
@@ -21,8 +18,8 @@ export abstract class Turn implements AnswerTurn {
 
   mayGoOn(bytes: number): boolean {
     const { room } = this.#call;
-    if (bytes < largeAnswerBytes || room === undefined) return true;
-    const isHeld = this.#place?.state === "held" && this.#place.bytes >= largeAnswerBytes;
+    if (bytes < longReadBytes || room === undefined) return true;
+    const isHeld = this.#place?.state === "held" && this.#place.bytes >= longReadBytes;
     return isHeld || this.admits(room.guessBytes);
   }
 
@@ -32,7 +29,9 @@ export abstract class Turn implements AnswerTurn {
     if (room === undefined || ended) return true;
     this.#place ??= new Place(room, this.#call, this.#isStream);
     if (room.tryTake(this.#place, bytes)) return true;
-    if (!room.wait(this.#place, bytes, this.keep(), () => this.again())) this.refuse();
+    const requestBytes = this.keep();
+    if (!room.mayWait(this.#place, requestBytes)) this.refuse();
+    else room.wait(this.#place, bytes, requestBytes, () => this.again());
     return false;
   }
 

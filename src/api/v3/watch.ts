@@ -6,7 +6,13 @@ import type { Revision, WatchId } from "../../core/types.ts";
 import { prefixOf } from "../../core/usage/index.ts";
 import { fromLatin1 } from "../../lib/bytes/bytes.ts";
 import { EtcdError, rpcpb } from "../../proto/index.ts";
-import { type Method, Status, type StreamCall } from "../../rpc/index.ts";
+import {
+  type MessageBytes,
+  type Method,
+  Outlet,
+  Status,
+  type StreamCall,
+} from "../../rpc/index.ts";
 import type { CallAccount } from "../../server/index.ts";
 import { identify, openAccount } from "./access.ts";
 import { BulkResponses } from "./bulk-responses.ts";
@@ -18,9 +24,7 @@ import { sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
 
 /** Bytes of events one stream may hold before its watchers fall back to the history. */
-const streamBudgetBytes = 4 << 20;
-/** Bytes taken from the hub at a time. */
-const sliceBytes = 256 << 10;
+const streamBudgetBytes = 5 << 20;
 /** A stream creates or cancels at most this many watchers in one turn of the loop. */
 const requestsOfTurn = 100;
 /** A stream takes no requests while this many answers wait for its client to read. */
@@ -67,6 +71,7 @@ class WatchSession {
   /** The prefix that all its watchers have had, or "" if they differ. Events are counted for it. */
   #prefix: string | undefined;
   readonly #headers = new BulkResponses();
+  readonly #outlet: Outlet;
   #stream: WatchStream | undefined;
   #release = (): void => undefined;
   #cancelProgress = (): void => undefined;
@@ -86,16 +91,21 @@ class WatchSession {
     this.#ctx = ctx;
     this.#call = call;
     this.#account = openAccount(ctx, call);
+    this.#outlet = new Outlet(call, () => this.#schedule());
   }
 
   open(): void {
     const call = this.#call;
     const release = openStream(this.#ctx, call, { onLost: () => this.#close() });
-    if (release === undefined) return;
+    if (release === undefined) {
+      this.#close();
+      return;
+    }
     this.#release = release;
     this.#stream = this.#ctx.member.kv.watches.openStream({
       maxRequestBytes: this.#ctx.member.options.maxRequestBytes + requestOverheadBytes,
       budgetBytes: streamBudgetBytes,
+      isUnread: () => this.#outlet.isUnread,
       onReadable: () => this.#schedule(),
       onWatcher: (key, change) => this.#countWatcher(key, change),
     });
@@ -205,8 +215,9 @@ class WatchSession {
   #drain(): void {
     const stream = this.#stream;
     if (stream === undefined || this.#isEncoding || this.#asleep) return;
-    if (this.#call.writable) {
-      const records = this.#taken.length > 0 ? this.#taken : stream.take(sliceBytes);
+    const records = this.#admitted(stream);
+    if (records === undefined) stream.hold();
+    else {
       const long = records.findIndex((r) => needTurns(r.events));
       if (long !== 0 && records.length > 0) this.#send(long < 0 ? records : records.slice(0, long));
       this.#taken = long < 0 ? [] : records.slice(this.#asleep ? long : long + 1);
@@ -215,6 +226,20 @@ class WatchSession {
     }
     this.#paceRequests(stream);
     this.#ctx.member.catchUpWatchers();
+  }
+
+  /** The records to send next. Undefined if they must wait for the client or for room. */
+  #admitted(stream: WatchStream): readonly WatchRecord[] | undefined {
+    const outlet = this.#outlet;
+    if (this.#taken.length > 0) return outlet.admits(0) ? this.#taken : undefined;
+    const { sliceBytes } = outlet;
+    const bytes = stream.nextBytes(sliceBytes);
+    const isAdmitted = outlet.admits(bytes);
+    stream.windowBytes = outlet.windowBytes;
+    if (!isAdmitted) return undefined;
+    const records = stream.take(sliceBytes);
+    if (records.length === 0 && bytes > 0) outlet.withdraw();
+    return records;
   }
 
   /** Sends after a failpoint's sleep, which delays only this stream. */
@@ -245,8 +270,8 @@ class WatchSession {
       }
       events += record.events.length;
       const message = this.#encode(record);
-      bytes += message.byteLength;
-      this.#call.send(message);
+      bytes += sizeOf(message);
+      this.#outlet.send(message, i === records.length - 1);
     }
     this.#account.sent(bytes);
     const seconds = (clock.nowMs() - begunMs) / 1000;
@@ -268,7 +293,7 @@ class WatchSession {
     const begunMs = clock.nowMs();
     const answer = new LongAnswer();
     // Concatenated protobuf messages merge, and events are the last field.
-    answer.bytes(this.#encode({ ...record, events: [] }));
+    answer.bytes(this.#encodeWhole({ ...record, events: [] }));
     const turns = answer.kvsInTurns(events, eventTag);
     const next = (): void => {
       if (this.#stream === undefined) return;
@@ -279,7 +304,7 @@ class WatchSession {
       }
       const message = answer.end();
       this.#account.sent(sizeOf(message));
-      this.#call.send(message);
+      this.#outlet.send(message, true);
       const seconds = (clock.nowMs() - begunMs) / 1000;
       member.measures.events += events.length;
       member.measures.watchSend.observe(seconds);
@@ -291,10 +316,12 @@ class WatchSession {
     else next();
   }
 
-  #encode(record: WatchRecord): Uint8Array {
-    if (isPlain(record)) {
-      return this.#headers.watchEvents(header(this.#ctx, record.revision), record);
-    }
+  #encode(record: WatchRecord): MessageBytes {
+    if (!isPlain(record)) return this.#encodeWhole(record);
+    return this.#headers.watchEvents(header(this.#ctx, record.revision), record);
+  }
+
+  #encodeWhole(record: WatchRecord): Uint8Array {
     return rpcpb.encodeEncodedWatchResponse({
       header: header(this.#ctx, record.revision),
       watchId: record.watchId as WatchId,
@@ -326,6 +353,7 @@ class WatchSession {
   #close(): void {
     this.#release();
     this.#cancelProgress();
+    this.#outlet.close();
     this.#stream?.close();
     this.#stream = undefined;
   }

@@ -15,12 +15,18 @@ const ownBytes = 256 * MiB;
 const connectionBytes = 32 * 1024;
 /** An open stream takes 4 KB of V8's heap, which gets half of the memory. */
 const callBytes = 8 * 1024;
+/** A client thread has its own objects for the stream, and its own heap with garbage. */
+const relayedCallBytes = 16 * 1024;
 const fewestConnections = 64;
 /** The value of --max-concurrent-streams that means no limit, and etcd's default. */
 const noLimit = 2 ** 32 - 1;
 
 /** `memoryBytes` is the memory limit of the process, or undefined if it has none. */
-export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): RpcLimits {
+export function clientLimits(
+  c: LimitFlags,
+  memoryBytes: number | undefined,
+  threads = 0,
+): RpcLimits {
   const memory = memoryBytes ?? Number.POSITIVE_INFINITY;
   const share = (most: number, least: number, part: number): number =>
     Math.floor(Math.min(most, Math.max(least, memory / part)));
@@ -35,7 +41,11 @@ export function clientLimits(c: LimitFlags, memoryBytes: number | undefined): Rp
     keepAliveTimeoutMs: c.grpcKeepAliveTimeoutMs,
     serverQueueBytes: share(defaultLimits.serverQueueBytes, 128 * MiB, 4),
     serverHeldBytes: share(defaultLimits.serverHeldBytes, 64 * MiB, 8),
-    calls: fitting(defaultLimits.calls, defaultLimits.concurrentStreams, callBytes),
+    calls: fitting(
+      defaultLimits.calls,
+      defaultLimits.concurrentStreams,
+      threads > 0 ? relayedCallBytes : callBytes,
+    ),
     connections: Math.max(
       fewestConnections,
       Math.min(

@@ -83,10 +83,11 @@ export function buildClientPort(options: ClientPortOptions): ClientPort {
   const contenders = new Contenders(context);
   const served = apiMethods(context, contenders);
   const methods = servedWhenReady(served, member, logger, member.measures.refusals);
+  const memoryBytes = config.memoryBytes ?? containerLimit();
   const parts: PortParts = {
     ...options,
     methods: options.spans === undefined ? methods : withSpans(methods, options.spans),
-    limits: clientLimits(config, config.memoryBytes ?? containerLimit()),
+    limits: clientLimits(config, memoryBytes, clientThreads(config, memoryBytes)),
     passwords,
     clientNames: new ClientNames(clock, acceptsAnonymous(config, tls)),
   };

@@ -64,6 +64,7 @@ class ThreadProgram {
       limits: { ...limits, streamQueueBytes: responseWindow(limits) },
       share: new Share(usage, row, limits),
       isBehind: () => forwarder.link.isFull,
+      backlogBytes: () => forwarder.link.waitingBytes,
       goAwayAfter: settings.goAwayAfter,
       clock: this.#clock,
       logger: this.#logger,

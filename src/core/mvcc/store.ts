@@ -62,6 +62,7 @@ export class KvStore {
       onWork: () => options.onWatchWork?.(),
       bytesOfTurn: this.#bytesOfTurn,
       scanBytes: options.watchScanBytes ?? Number.POSITIVE_INFINITY,
+      queueBytes: options.watchQueueBytes ?? 32 * 1024 * 1024,
     });
   }
 
@@ -303,6 +304,7 @@ export class KvStore {
     if (at <= this.#compactRevision) return { kind: "error", code: "ErrCompacted" };
     if (at > this.#revision) return { kind: "error", code: "ErrFutureRev" };
     const previous = this.#compactRevision;
+    this.#hub.beforeCompaction(at);
     this.#compactRevision = revision(at);
     return { kind: "compact", revision: this.#revision, previous };
   }

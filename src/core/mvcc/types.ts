@@ -286,6 +286,8 @@ export interface KvStoreOptions {
   readonly bytesOfTurn?: number;
   /** Memory for the scans of watchers that catch up. Default: they grow with the index. */
   readonly watchScanBytes?: number | undefined;
+  /** Memory for the queues of all watch streams together. Default: 32 MiB. */
+  readonly watchQueueBytes?: number | undefined;
 }
 
 /** etcdserverpb.WatchCreateRequest. */
@@ -319,6 +321,8 @@ export interface WatchStreamOptions {
   readonly maxRequestBytes: number;
   /** The limit on queued event bytes. Beyond it, watchers catch up from the history instead. */
   readonly budgetBytes: number;
+  /** Whether the client has stopped reading. Compaction then keeps no rows for the stream's watchers. */
+  readonly isUnread?: () => boolean;
   /**
    * Called when the queue becomes non-empty, possibly during a write. It must only schedule work,
    * and must not call into the store.

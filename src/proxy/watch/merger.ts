@@ -5,6 +5,7 @@ import type { WatchId } from "../../core/types.ts";
 import { rpcpb } from "../../proto/index.ts";
 import type { CallSink } from "../../rpc/client/index.ts";
 import type { UpstreamCall, UpstreamHead } from "../upstream.ts";
+import { OutboxMemory } from "./outbox.ts";
 
 export type WatchCall = Pick<UpstreamCall, "send" | "taken" | "cancel" | "isCongested">;
 type OpenWatch = (head: UpstreamHead, sink: CallSink) => WatchCall;
@@ -15,7 +16,7 @@ export interface GroupWatcher {
   readonly next: number;
   /** Ends its watch on its own stream. False if it cannot follow now. */
   follow(): boolean;
-  /** `encoded` is `response` without a watch ID. False if it has gone back to its own stream. */
+  /** `encoded` is `response` without a watch ID. False if it follows no longer. */
   take(response: rpcpb.WatchResponse, encoded: Uint8Array): boolean;
   /** The feed has ended, and has delivered every event below `reached`. */
   fallBack(reached: number): void;
@@ -44,9 +45,11 @@ export class Merger {
   readonly groups = new Map<string, Group>();
   /** How many more bytes the watchers of all clients may take. */
   freeBytes: number;
+  readonly outboxes: OutboxMemory;
   sparedResponses = 0;
 
-  constructor(open: OpenWatch, freeBytes: number) {
+  constructor(open: OpenWatch, freeBytes: number, outboxes = new OutboxMemory()) {
+    this.outboxes = outboxes;
     this.open = open;
     this.freeBytes = freeBytes;
   }
@@ -110,7 +113,10 @@ export class Group {
     this.#feed = this.#merger.open(this.#head, {
       // No client may hold the others back.
       backlogged: false,
-      message: (bytes) => this.#receive(rpcpb.decodeWatchResponse(bytes)),
+      message: (bytes) => {
+        this.#merger.outboxes.received(bytes.length);
+        this.#receive(rpcpb.decodeWatchResponse(bytes));
+      },
       end: () => this.#endFeed(),
     });
     this.#feed.send(this.#create);

@@ -17,23 +17,28 @@ import {
   type WatchCall,
   watchRequest,
 } from "./merger.ts";
+import { type Content, Outbox } from "./outbox.ts";
 
 interface RelayedWatcher extends GroupWatcher {
   readonly request: rpcpb.WatchCreateRequest;
   readonly bytes: number;
   /** The ID that the client knows. Undefined until the member has accepted it. */
   id: WatchId | undefined;
-  /** Its ID on the own stream. Undefined while it follows, or waits for an acknowledgement. */
+  /** Its ID on the own stream. Undefined while it follows, rests, or waits for an acknowledgement. */
   ownId: WatchId | undefined;
   next: number;
   /** Undefined if it never follows a feed. */
   group: Group | undefined;
   /** How many of the client's progress requests it has not answered. */
   owed: number;
+  /** The member has cancelled it. */
+  isOver: boolean;
 }
 
 /** About what a watcher takes beside its request, which it and its group hold three times. */
 const watcherOverheadBytes = 1024;
+/** A stream takes no requests while this many answers wait for its client to read. */
+const unreadAnswersMax = 1024;
 const noRoom = "the proxy has no room for another watcher; try again later";
 
 export class WatchRelay {
@@ -41,6 +46,11 @@ export class WatchRelay {
   readonly #merger: Merger;
   readonly #identity: UpstreamHead;
   readonly #own: WatchCall;
+  readonly #outbox: Outbox<RelayedWatcher>;
+  /** Watchers that have no source until the client has taken what waits for it. */
+  readonly #resting = new Set<RelayedWatcher>();
+  /** Later requests may depend on the ID of the watcher that is being created. */
+  #awaitsId = false;
   /** By the client's ID. */
   readonly #watchers = new Map<WatchId, RelayedWatcher>();
   /** By the ID on the own stream. A cancelled watcher stays until the member confirms. */
@@ -61,14 +71,22 @@ export class WatchRelay {
     this.#call = call;
     this.#merger = merger;
     this.#identity = headOf(call, credentialHeaders);
+    const outbox = new Outbox<RelayedWatcher>(call, merger.outboxes, {
+      mayLose: (watcher) => this.#mayRest(watcher),
+      lost: (watcher, revision) => this.#rest(watcher, revision),
+      shrunk: (isReady) => this.#goOn(isReady),
+    });
+    this.#outbox = outbox;
     this.#own = merger.open(headOf(call), {
       get backlogged() {
-        return !call.writable;
+        return !outbox.isEmpty;
       },
-      message: (bytes) => this.#receive(rpcpb.decodeWatchResponse(bytes)),
+      message: (bytes) => {
+        merger.outboxes.received(bytes.length);
+        this.#receive(rpcpb.decodeWatchResponse(bytes));
+      },
       end: (failure) => this.#close(failure),
     });
-    call.onDrain = () => this.#own.taken();
     call.onCancel = () => this.#close(undefined);
     call.onMessage = (bytes) => {
       try {
@@ -81,13 +99,19 @@ export class WatchRelay {
   }
 
   get #canSend(): boolean {
-    return this.#call.writable && this.#afterFragments === undefined;
+    return !this.#outbox.isFull && this.#afterFragments === undefined;
   }
 
   #request(request: rpcpb.WatchRequest, bytes: number): void {
     if (request.createRequest) this.#create(request.createRequest, bytes);
     else if (request.cancelRequest) this.#cancel(request.cancelRequest.watchId);
-    else if (request.progressRequest && this.#call.writable) this.#askProgress();
+    else if (request.progressRequest && !this.#outbox.isFull) this.#askProgress();
+    this.#paceRequests();
+  }
+
+  #paceRequests(): void {
+    if (this.#awaitsId || this.#outbox.answers >= unreadAnswersMax) this.#call.pause();
+    else this.#call.resume();
   }
 
   #create(request: rpcpb.WatchCreateRequest, requestBytes: number): void {
@@ -107,6 +131,7 @@ export class WatchRelay {
       next: request.startRevision,
       group: undefined,
       owed: 0,
+      isOver: false,
       follow: () => this.#follow(watcher),
       take: (response, encoded) => this.#take(watcher, response, encoded),
       fallBack: (reached) => {
@@ -114,8 +139,7 @@ export class WatchRelay {
         this.#watchOnOwn(watcher);
       },
     };
-    // Later requests may depend on this one's ID.
-    this.#call.pause();
+    this.#awaitsId = true;
     this.#watchOnOwn(watcher);
   }
 
@@ -147,6 +171,7 @@ export class WatchRelay {
     this.#watchers.delete(watcher.id as WatchId);
     this.#unanswered.delete(watcher);
     this.#answered.delete(watcher);
+    this.#resting.delete(watcher);
     this.#merger.freeBytes += watcher.bytes;
     this.#leaveGroup(watcher);
   }
@@ -160,6 +185,7 @@ export class WatchRelay {
     if (failure) this.#call.fail(failure.status, failure.message);
     else this.#call.end();
     this.#own.cancel();
+    this.#outbox.close();
     for (const watcher of this.#watchers.values()) this.#forget(watcher);
     for (const { id, bytes } of this.#creating.splice(0)) {
       if (id === undefined) this.#merger.freeBytes += bytes;
@@ -176,8 +202,10 @@ export class WatchRelay {
     }
     const watcher = this.#onOwn.get(response.watchId);
     if (watcher === undefined) return;
-    this.#send(response, encode({ ...response, watchId: watcher.id as WatchId }));
+    const bytes = encode({ ...response, watchId: watcher.id as WatchId });
+    this.#send(response, bytes, contentOf(response, watcher));
     if (response.canceled) {
+      watcher.isOver = true;
       this.#leaveGroup(watcher);
       // After a compaction, the ID stays taken until the client cancels it.
       if (response.compactRevision === 0) this.#onOwn.delete(response.watchId);
@@ -213,7 +241,8 @@ export class WatchRelay {
   /** Answers the client's request. It chooses IDs as a member does. */
   #admit(watcher: RelayedWatcher, response: rpcpb.WatchResponse): void {
     const { request } = watcher;
-    this.#call.resume();
+    this.#awaitsId = false;
+    this.#paceRequests();
     if (response.canceled || (request.watchId !== 0 && this.#watchers.has(request.watchId))) {
       const cancelReason =
         response.cancelReason || "mvcc: duplicate watch ID provided on the WatchStream";
@@ -240,11 +269,16 @@ export class WatchRelay {
 
   #follow(watcher: RelayedWatcher): boolean {
     if (watcher.ownId === undefined || !this.#canSend) return false;
+    this.#leaveOwn(watcher);
+    if (watcher.owed > 0) watcher.group?.askProgress();
+    return true;
+  }
+
+  #leaveOwn(watcher: RelayedWatcher): void {
+    if (watcher.ownId === undefined) return;
     this.#cancelOnOwn(watcher.ownId);
     this.#onOwn.delete(watcher.ownId);
     watcher.ownId = undefined;
-    if (watcher.owed > 0) watcher.group?.askProgress();
-    return true;
   }
 
   #take(watcher: RelayedWatcher, response: rpcpb.WatchResponse, encoded: Uint8Array): boolean {
@@ -257,8 +291,8 @@ export class WatchRelay {
     const events = response.events.filter(({ kv }) => (kv?.modRevision ?? 0) >= watcher.next);
     const first = events[0]?.kv?.modRevision;
     if (first !== undefined && !this.#canSend) {
-      watcher.next = first;
-      this.#watchOnOwn(watcher);
+      this.#rest(watcher, first);
+      this.#goOn(this.#outbox.isEmpty);
       return false;
     }
     const isNotice = response.events.length === 0 && isReached(watcher, response);
@@ -266,10 +300,36 @@ export class WatchRelay {
       // Concatenated messages merge, so all followers share the bytes of the events.
       const isWhole = events.length === response.events.length;
       const body = isWhole ? encoded : encode({ ...response, events });
-      this.#send(response, [body, encode({ watchId })]);
+      if (!isWhole) this.#merger.outboxes.allocatedBytes += body.length;
+      this.#send(response, [body, encode({ watchId })], contentOf({ events }, watcher));
     }
     watcher.next = Math.max(watcher.next, revisionAfter(response));
     return true;
+  }
+
+  // ---- a client that is behind
+
+  /** A watcher that awaits an acknowledgement must stay where the member was told to begin. */
+  #mayRest(watcher: RelayedWatcher): boolean {
+    if (!this.#isLive(watcher) || watcher.isOver || watcher.request.fragment) return false;
+    const follows = watcher.group?.followers.has(watcher) === true;
+    return follows || watcher.ownId !== undefined || this.#resting.has(watcher);
+  }
+
+  #rest(watcher: RelayedWatcher, next: number): void {
+    watcher.next = next;
+    watcher.owed = 0;
+    watcher.group?.followers.delete(watcher);
+    this.#leaveOwn(watcher);
+    this.#resting.add(watcher);
+  }
+
+  #goOn(isReady: boolean): void {
+    this.#own.taken();
+    this.#paceRequests();
+    if (!isReady) return;
+    for (const watcher of this.#resting) this.#watchOnOwn(watcher);
+    this.#resting.clear();
   }
 
   // ---- progress requests
@@ -314,12 +374,16 @@ export class WatchRelay {
 
   #say(response: Partial<rpcpb.WatchResponse>): void {
     if (this.#afterFragments) this.#afterFragments.push(response);
-    else this.#send(response, encode(response));
+    else this.#send(response, encode(response), isAnswer(response) ? "answer" : "progress");
   }
 
-  #send(response: Partial<rpcpb.WatchResponse>, bytes: MessageBytes): void {
+  #send(
+    response: Partial<rpcpb.WatchResponse>,
+    bytes: MessageBytes,
+    content: Content<RelayedWatcher>,
+  ): void {
     this.#note(response);
-    this.#call.send(bytes);
+    this.#outbox.send(bytes, content);
   }
 
   #note({ header }: Partial<rpcpb.WatchResponse>): void {
@@ -329,6 +393,18 @@ export class WatchRelay {
 
 const encode = (response: Partial<rpcpb.WatchResponse>): Uint8Array =>
   rpcpb.encodeWatchResponse(rpcpb.newWatchResponse(response));
+
+const isAnswer = ({ created, canceled }: Partial<rpcpb.WatchResponse>): boolean =>
+  created === true || canceled === true;
+
+function contentOf(
+  response: Partial<rpcpb.WatchResponse>,
+  watcher: RelayedWatcher,
+): Content<RelayedWatcher> {
+  const firstRevision = response.events?.[0]?.kv?.modRevision;
+  if (isAnswer(response)) return "answer";
+  return firstRevision === undefined ? "progress" : { watcher, firstRevision };
+}
 
 /** Whether progress may be reported to a watcher. Its source may be behind it, or behind its start. */
 function isReached({ next, request }: RelayedWatcher, response: rpcpb.WatchResponse): boolean {

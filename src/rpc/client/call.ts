@@ -12,6 +12,8 @@ import { type Fields, fieldMap, headFailure, trailersFailure } from "./response-
 export interface CallSink {
   /** A whole message; the bytes belong to the sink. */
   message(bytes: Uint8Array): void;
+  /** A message of `bytes` has arrived in part. It runs for each part, and may cancel the call. */
+  arriving?(bytes: number): void;
   /** OK when `failure` is undefined. The trailers are empty when none came. */
   end(failure: CallFailure | undefined, trailers: Fields): void;
   /** True while messages wait in the sink. The stream's window is then not refilled. */
@@ -146,7 +148,7 @@ export class ClientCall {
         // Otherwise the reader would retain the whole chunk until the next read.
         reader.message = undefined;
         this.#sink.message(message);
-      }
+      } else if (reader.announcedBytes > 0) this.#sink.arriving?.(reader.announcedBytes);
     }
     if (ends) this.#endWithout("server closed the stream without sending trailers");
     else this.taken();

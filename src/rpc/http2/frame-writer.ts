@@ -3,6 +3,7 @@
  * reference. A slab is never reused, because the socket may still hold it. All connections share
  * one writer.
  */
+import type { SendReceipt } from "../server/limits/place.ts";
 
 const slabBytes = 64 * 1024;
 
@@ -20,6 +21,8 @@ export class FrameWriter {
   #partBytes = 0;
   /** Lent messages whose last byte has been appended. */
   #lent: LentMessage[] = [];
+  /** The receipts of the messages whose last byte has been appended. */
+  readonly #receipts: SendReceipt[] = [];
 
   /** Bytes laid out since the last `take`. */
   get bytes(): number {
@@ -60,6 +63,16 @@ export class FrameWriter {
     const lent = this.#lent;
     this.#lent = [];
     return lent;
+  }
+
+  /** Records that the last byte of a receipt's message has been appended. */
+  finished(receipt: SendReceipt): void {
+    this.#receipts.push(receipt);
+  }
+
+  /** Takes the receipts that are done once the result of `take` is written, if there are any. */
+  takeReceipts(): readonly SendReceipt[] | undefined {
+    return this.#receipts.length === 0 ? undefined : this.#receipts.splice(0);
   }
 
   /** Takes all collected parts, in order. */

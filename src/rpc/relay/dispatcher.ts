@@ -170,6 +170,11 @@ export class Dispatcher {
   #connected(id: number, tag: number, facts: SocketFacts): void {
     const socket = new RelayedSocket(facts);
     this.#sockets.set(id, socket);
+    const { room } = this.#options;
+    if (room !== undefined) {
+      room.connections++;
+      socket.once("close", () => room.connections--);
+    }
     this.#peers.set(socket, { address: remoteHostPort(socket), socket: socket.asSocket });
     this.#options.onSocket(socket.asSocket, tag);
   }

@@ -5,7 +5,7 @@ import type { TLSSocket } from "node:tls";
 import { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock } from "../../ports/index.ts";
 import { detached } from "../server/inbox.ts";
-import type { SendReceipt } from "../server/limits/room.ts";
+import type { SendReceipt } from "../server/limits/place.ts";
 import { queuedLength } from "../server/send-queue.ts";
 import { Status, type StatusCode } from "../status.ts";
 import type {

@@ -1,6 +1,7 @@
 /** Carries the receipts of answers across the link. */
 import { ChurnMap } from "../../lib/collections/churn-map.ts";
-import { progressBytes, type SendReceipt } from "../server/limits/room.ts";
+import type { SendReceipt } from "../server/limits/place.ts";
+import { progressBytes } from "../server/limits/stalls.ts";
 import { type Link, noBytes } from "./link.ts";
 import { idsMax, Up } from "./records.ts";
 

@@ -6,7 +6,8 @@ import type { ChurnMap } from "../../lib/collections/churn-map.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { detached } from "../server/inbox.ts";
 import { type Ledger, tooLargeText } from "../server/limits/account.ts";
-import type { Room, SendReceipt } from "../server/limits/room.ts";
+import type { SendReceipt } from "../server/limits/place.ts";
+import type { Room } from "../server/limits/room.ts";
 import type { SharedLimits } from "../server/limits/share.ts";
 import { queuedLength } from "../server/send-queue.ts";
 import { Status, type StatusCode } from "../status.ts";
@@ -31,7 +32,7 @@ export interface CallHome {
   /** `heldBytes` counts the requests that wait for a handler. */
   readonly ledger: Ledger;
   readonly limits: SharedLimits;
-  /** The whole limit on unsent bytes. It also bounds what waits for the link. */
+  /** The whole limit on unsent bytes. */
   readonly answerBytesMax: number;
   readonly room: Room | undefined;
   readonly receipts: Receipts;
@@ -128,7 +129,7 @@ export class RelayedCall implements UnaryCall, StreamCall {
   respond(message: MessageBytes, receipt?: SendReceipt): void {
     const { link, answerBytesMax, receipts } = this.#home;
     const bytes = queuedLength(message);
-    if (link.waitingBytes + bytes > answerBytesMax) {
+    if (bytes > answerBytesMax) {
       this.fail(Status.resourceExhausted, tooLargeText(bytes, answerBytesMax));
     }
     if (this.ended) {

@@ -18,8 +18,10 @@ import type {
 import type { RequestHead } from "./frames/request-head.ts";
 import { Inbox } from "./inbox.ts";
 import { type Account, tooLargeText } from "./limits/account.ts";
-import type { Room, SendReceipt } from "./limits/room.ts";
+import type { SendReceipt } from "./limits/place.ts";
+import type { Room } from "./limits/room.ts";
 import type { MethodEntry } from "./method-table.ts";
+import { ReceiptQueue } from "./receipt-queue.ts";
 import { queuedLength, SendQueue } from "./send-queue.ts";
 import type { WheelEntry } from "./timer-wheel.ts";
 
@@ -92,7 +94,8 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   readonly #connection: CallOwner;
   readonly #queue = new SendQueue();
   readonly #isUnary: boolean;
-  #receipt: SendReceipt | undefined = undefined;
+  /** Most calls send too little to need one. */
+  #receipts: ReceiptQueue | undefined = undefined;
   #ended = false;
   /** Exists only for streams and for requests that span several frames. */
   #inbox: Inbox | undefined = undefined;
@@ -397,9 +400,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   /** Writes the next `n` <= leftBytes bytes. */
   writeNext(w: FrameWriter, n: number): void {
     this.#connection.account.queued(-this.#queue.write(w, n), this.#isUnary);
-    if (this.#receipt === undefined) return;
-    this.#receipt.sent(n);
-    if (this.#queue.left === 0) this.#replaceReceipt(undefined);
+    this.#receipts?.written(w, n);
   }
 
   /** Calls `onDrain` if it is owed and the queue has fallen to half of its limit. */
@@ -435,7 +436,6 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
 
   #enqueue(message: MessageBytes, length: number, receipt: SendReceipt | undefined): void {
     let bytes = length;
-    if (receipt !== undefined) this.#replaceReceipt(receipt);
     if (!this.isPage) {
       this.entry.messagesSent++;
       this.#connection.server.bytesSent += bytes;
@@ -447,13 +447,11 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
     } else {
       this.#queue.push(message, bytes);
     }
+    if (receipt !== undefined) {
+      this.#receipts ??= new ReceiptQueue();
+      this.#receipts.add(receipt, this.#queue.left);
+    }
     this.#connection.account.queued(bytes, this.#isUnary);
-  }
-
-  #replaceReceipt(receipt: SendReceipt | undefined): void {
-    this.#receipt?.done();
-    this.#receipt = receipt;
-    receipt?.sent(0);
   }
 
   #finish(code: StatusCode, message: string): void {
@@ -476,7 +474,7 @@ export class ServerCall implements UnaryCall, StreamCall, WheelEntry {
   #dropQueue(): void {
     this.#connection.account.queued(-this.#queue.bytes, this.#isUnary);
     this.#queue.clear();
-    this.#replaceReceipt(undefined);
+    this.#receipts?.clear();
   }
 
   #notifyCancelled(reason: CancelReason): void {

@@ -9,6 +9,7 @@ import { FrameReader } from "../http2/frame-reader.ts";
 import type { FrameWriter } from "../http2/frame-writer.ts";
 import { ReceiveWindow } from "../http2/receive-window.ts";
 import { SocketWriter } from "../http2/socket-writer.ts";
+import { TlsWrites } from "../http2/tls-writes.ts";
 import { ErrorCode, FrameType, wordsFrame } from "../http2/wire.ts";
 import { keepAlive } from "../keep-alive.ts";
 import { Status, type StatusCode } from "../status.ts";
@@ -64,12 +65,14 @@ interface ConnectionOwner {
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
   readonly onFields: ((fields: readonly string[]) => void) | undefined;
   readonly goAwayAfter: readonly string[] | undefined;
+  readonly attached: number;
   readonly isAway: boolean;
   readonly greetsLate: boolean;
   bytesReceived: number;
   bytesSent: number;
   dirty(connection: Connection): void;
   holdsBack(connection: Connection): boolean;
+  isOverrun(readBytes: number): boolean;
   closed(connection: Connection): void;
   relieve(): void;
   makeRoom(connection: Connection): boolean;
@@ -104,6 +107,8 @@ export class Connection implements FrameTarget, CallOwner {
   readonly #served: ServerCall[] = [];
   readonly #timers = new Set<Cancel>();
   #openedBefore = 0;
+  /** The length of the chunk being read. */
+  #chunkBytes = 0;
   #isDirty = false;
   #goingAway = false;
   #finished = false;
@@ -111,6 +116,8 @@ export class Connection implements FrameTarget, CallOwner {
   #isSilent: boolean;
   /** True from a late greeting until the first call. */
   #awaitsVisit = false;
+  /** Since when unsent bytes have waited for the client to take any. */
+  #blockedMs: number | undefined;
 
   constructor(server: ConnectionOwner, socket: net.Socket) {
     const { limits } = server;
@@ -123,7 +130,9 @@ export class Connection implements FrameTarget, CallOwner {
     this.gzip = server.gzip;
     this.onFields = server.onFields;
     this.account = new Account(this, server.ledger);
-    this.#writer = new SocketWriter(socket, this.account, server.clock, () => this.#touch());
+    const tls =
+      "encrypted" in socket ? new TlsWrites(server.clock, () => server.attached) : undefined;
+    this.#writer = new SocketWriter(socket, this.account, server.clock, () => this.#touch(), tls);
     this.nowMs = server.clock.nowMs();
     this.peer = { address: remoteHostPort(socket), socket };
     this.streams = new StreamTable(server.ledger);
@@ -163,6 +172,7 @@ export class Connection implements FrameTarget, CallOwner {
       return;
     }
     this.nowMs = this.server.clock.nowMs();
+    this.#chunkBytes = chunk.length;
     this.#reader.push(chunk);
     this.#inbound.chunkEnded();
   }
@@ -182,13 +192,23 @@ export class Connection implements FrameTarget, CallOwner {
     if (this.#writer.full || this.#finished || this.#isSilent) return;
     const w = this.server.writer;
     if (this.outbox.hasReady) this.#pings.forgive();
+    const { dataBytes } = this.outbox;
     this.outbox.flush(w, this.#writer.batchBytes, this.#served);
-    if (w.bytes > 0) this.#writer.write(w.bytes, w.take(), w.takeLent());
+    if (w.bytes > 0) this.#writer.write(w.bytes, w.take(), w.takeLent(), w.takeReceipts());
+    if (this.account.queuedBytes === 0) this.#blockedMs = undefined;
+    else if (this.#blockedMs === undefined || this.outbox.dataBytes > dataBytes) {
+      this.#blockedMs = this.server.clock.nowMs();
+    }
     this.#pingAnswers.dataSent();
     for (const call of this.#served) call.maybeDrain();
     this.#served.length = 0;
     if (this.outbox.pending) this.#touch();
     else if (this.dead || (this.refusing && this.streams.size === 0)) this.#finish();
+  }
+
+  /** Whether the client has taken nothing since that time, though there was something to take. */
+  isStalledSince(ms: number): boolean {
+    return this.#blockedMs !== undefined && this.#blockedMs <= ms;
   }
 
   /** Calls opened since the last time that this was asked. 0 after GOAWAY. */
@@ -250,11 +270,12 @@ export class Connection implements FrameTarget, CallOwner {
   // ---- called for incoming frames
 
   /**
-   * Whether a call limit forbids another call. May end calls of a busier connection to allow it.
+   * Whether a limit forbids another call. May end calls of a busier connection to allow it.
    */
   get full(): boolean {
     const { concurrentStreams, calls } = this.limits;
-    if (this.streams.size >= concurrentStreams) return true;
+    if (this.streams.size >= concurrentStreams || this.server.isOverrun(this.#chunkBytes))
+      return true;
     return this.server.ledger.calls >= calls && !this.server.makeRoom(this);
   }
 
@@ -516,6 +537,7 @@ export class Connection implements FrameTarget, CallOwner {
     this.#timers.clear();
     this.#pingAnswers.stop();
     this.outbox.clear();
+    this.#writer.closed();
     this.#cancelAll();
     this.account.leave();
     this.server.closed(this);

@@ -17,6 +17,7 @@ import type { RpcLimits } from "./limits/limits.ts";
 import { defaultLimits } from "./limits/limits.ts";
 import { Room } from "./limits/room.ts";
 import type { Share } from "./limits/share.ts";
+import { stallMs } from "./limits/stalls.ts";
 import { ServerListener } from "./listener.ts";
 import {
   buildMethodTable,
@@ -41,6 +42,10 @@ const shedPart = 16;
 const openCallBytes = 4096;
 /** How much paused connections may read in one turn. Their refusals pile up until its end. */
 const resumedBytesPerTurn = 256 * 1024;
+/** What Node reads ahead for a paused socket, with the chunk that was put back. */
+const pausedSocketBytes = 192 * 1024;
+/** The calls of a smaller read are refused later, so that a modest client is served during a flood. */
+const largeReadBytes = 16 * 1024;
 const shedLogIntervalMs = 10_000;
 
 /** A new server has no listeners. The options are not validated. */
@@ -66,6 +71,8 @@ export class RpcServer {
   /** Message bytes. Calls add to them. */
   bytesReceived = 0;
   bytesSent = 0;
+  /** Connections in all, those that speak HTTP/1.x included. */
+  attached = 0;
   /** See `setAway`. */
   isAway = false;
   /** See `setGreetsLate`. */
@@ -75,14 +82,13 @@ export class RpcServer {
   readonly #listeners = new Set<ServerListener>();
   /** Connections whose protocol is not known yet. */
   readonly #unknown = new Set<net.Socket>();
-  /** Connections in all, those that speak HTTP/1.x included. */
-  #attached = 0;
   #isFull = false;
   readonly #connections = new Set<Connection>();
   /** When the warning about too many calls was last logged. */
   #shedLoggedMs = Number.NEGATIVE_INFINITY;
   readonly #share: Share | undefined;
   readonly #isBehind: (() => boolean) | undefined;
+  readonly #backlogBytes: (() => number) | undefined;
   /** The connections that wait for `readOn`, oldest first. */
   readonly #heldBack = new Set<Connection>();
   #willReadOn = false;
@@ -113,6 +119,7 @@ export class RpcServer {
     this.#onHttp1 = options.onHttp1;
     this.#share = options.share;
     this.#isBehind = options.isBehind;
+    this.#backlogBytes = options.backlogBytes;
   }
 
   /** Rejects with the system's error (EADDRINUSE, EACCES, ...). */
@@ -164,14 +171,24 @@ export class RpcServer {
     };
   }
 
+  /** Whether no further connection may pause, because of what each paused socket keeps. */
+  get #isPauseFull(): boolean {
+    return this.#heldBack.size * pausedSocketBytes >= this.limits.serverHeldBytes;
+  }
+
+  /** While other connections cannot pause, the paused ones would otherwise never get a turn. */
+  get #mayReadOn(): boolean {
+    return this.#isPauseFull || this.#isBehind?.() !== true;
+  }
+
   /** Lets the paused connections go on in turn, for as long as `isBehind` allows. */
   readOn(): void {
-    if (this.#willReadOn || this.#heldBack.size === 0 || this.#isBehind?.()) return;
+    if (this.#willReadOn || this.#heldBack.size === 0 || !this.#mayReadOn) return;
     this.#willReadOn = true;
     this.clock.soon(() => {
       let bytes = 0;
       for (const connection of this.#heldBack) {
-        if (bytes >= resumedBytesPerTurn || this.#isBehind?.()) break;
+        if (bytes >= resumedBytesPerTurn || !this.#mayReadOn) break;
         this.#heldBack.delete(connection);
         bytes += connection.resume();
       }
@@ -304,9 +321,16 @@ export class RpcServer {
    * can open thousands of calls, which take many times its size.
    */
   holdsBack(connection: Connection): boolean {
-    if (this.#heldBack.size === 0 && !this.#isBehind?.()) return false;
+    if ((this.#heldBack.size === 0 && !this.#isBehind?.()) || this.#isPauseFull) return false;
     this.#heldBack.add(connection);
     return true;
+  }
+
+  /** Whether to refuse the calls that begin in a read of `readBytes`, because too many requests wait. */
+  isOverrun(readBytes: number): boolean {
+    if (this.#backlogBytes === undefined) return false;
+    const { serverHeldBytes } = this.limits;
+    return this.#backlogBytes() > (readBytes < largeReadBytes ? 2 : 1) * serverHeldBytes;
   }
 
   closed(connection: Connection): void {
@@ -315,7 +339,10 @@ export class RpcServer {
     if (this.#connections.size === 0) this.#onEmpty?.();
   }
 
-  /** If a server-wide memory limit is exceeded, closes the connection that holds the most. */
+  /**
+   * If a server-wide memory limit is exceeded, closes the connection that holds the most. Reads and
+   * watches wait before that, so only answers that cannot wait exceed the limit on unsent bytes.
+   */
   relieve(): void {
     // The other threads may have sent much since this one last looked.
     this.#share?.update(this.ledger, this.limits);
@@ -325,10 +352,15 @@ export class RpcServer {
       this.#warnOf("unfinished requests", most, most?.account.heldBytes);
       most?.fatal(ErrorCode.enhanceYourCalm, "too many bytes of unfinished messages");
     }
-    if (this.ledger.queuedBytes > serverQueueBytes) {
-      const most = this.#largest((connection) => connection.account.queuedBytes);
-      this.#warnOf("unread answers", most, most?.account.queuedBytes);
-      most?.drop();
+    while (this.ledger.queuedBytes > serverQueueBytes) {
+      // Clients that have stopped reading go first.
+      const sinceMs = this.clock.nowMs() - stallMs;
+      const most = this.#largest(
+        (it) => it.account.queuedBytes + (it.isStalledSince(sinceMs) ? this.ledger.queuedBytes : 0),
+      );
+      if (most === undefined || most.account.queuedBytes === 0) return;
+      this.#warnOf("unread answers", most, most.account.queuedBytes);
+      most.drop();
     }
   }
 
@@ -377,15 +409,19 @@ export class RpcServer {
   /** Counts a new connection. Returns false at the connection limit. */
   #admit(socket: net.Socket): boolean {
     const { connections } = this.limits;
-    if (this.#attached >= connections) {
+    if (this.attached >= connections) {
       const msg = "too many connections; closing new ones until some end";
       if (!this.#isFull) this.logger.warn(msg, { connections });
       this.#isFull = true;
       return false;
     }
     this.#isFull = false;
-    this.#attached++;
-    socket.once("close", () => this.#attached--);
+    this.attached++;
+    this.room.connections++;
+    socket.once("close", () => {
+      this.attached--;
+      this.room.connections--;
+    });
     return true;
   }
 

@@ -79,6 +79,7 @@ interface StateMachineOptions {
   /** Bytes of keys and values that one turn handles; undefined: 4 MiB. */
   readonly bytesOfTurn?: number | undefined;
   readonly watchScanBytes?: number | undefined;
+  readonly watchQueueBytes?: number | undefined;
 }
 
 /** About 1 ms of reading or 3 ms of deleting (src/server/DESIGN.md#the-event-loop). */
@@ -139,6 +140,7 @@ export class StateMachine {
       onWatchWork: () => this.onWatchWork(),
       bytesOfTurn: this.bytesOfTurn,
       watchScanBytes: options.watchScanBytes,
+      watchQueueBytes: options.watchQueueBytes,
     });
     const { clock, logger, random } = options;
     this.auth = new AuthMachine({

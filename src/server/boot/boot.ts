@@ -134,6 +134,7 @@ async function openOrMake(o: MemberOptions, p: MemberPorts): Promise<Booted> {
     bytesOfTurn: o.bytesOfTurn,
     // The memory alarm ignores caches, so this one must fit beside a full index.
     watchScanBytes: o.stateBudgetBytes && o.stateBudgetBytes / 8,
+    watchQueueBytes: o.watchQueueBytes,
   });
   const hasCheckpoint = isRestored || isLarge(backend, o);
   const loaded = hasCheckpoint ? await loadIndex(engine.dir, backend, p) : undefined;

@@ -110,6 +110,7 @@ export function newFixture(
   rows = new Rows(),
   bytesOfTurn = Number.POSITIVE_INFINITY,
   watchScanBytes?: number,
+  watchQueueBytes?: number,
 ): Fixture {
   const leases = new Leases();
   const fixture: { -readonly [K in keyof Fixture]: Fixture[K] } = {
@@ -125,6 +126,7 @@ export function newFixture(
     onWatchWork: () => fixture.work++,
     bytesOfTurn,
     watchScanBytes,
+    watchQueueBytes,
   });
   return fixture;
 }

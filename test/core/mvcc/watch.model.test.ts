@@ -62,6 +62,8 @@ const action = fc.oneof(
   { weight: 3, arbitrary: fc.record({ create }) },
   { weight: 6, arbitrary: fc.record({ take: fc.nat(1), bytes: fc.nat(300) }) },
   { weight: 6, arbitrary: fc.record({ sync: fc.integer({ min: 1, max: 6 }) }) },
+  { weight: 3, arbitrary: fc.record({ hold: fc.nat(1), isUnread: fc.boolean() }) },
+  { weight: 1, arbitrary: fc.record({ narrow: fc.nat(1), to: fc.constantFrom(10, 100, 1e6) }) },
   { weight: 2, arbitrary: fc.record({ progress: fc.nat(1) }) },
   { weight: 1, arbitrary: fc.record({ hide: fc.constant(true) }) },
   { weight: 1, arbitrary: fc.record({ compact: fc.nat(12) }) },
@@ -70,15 +72,19 @@ const action = fc.oneof(
 type Action = typeof action extends fc.Arbitrary<infer T> ? T : never;
 
 class World {
-  readonly fixture = newFixture();
+  readonly fixture: Fixture;
   readonly events: Event[] = [];
   readonly watchers: Watching[] = [];
   readonly streams: WatchStream[];
+  readonly isUnread = [false, false];
   compacted = -1;
 
-  constructor() {
-    const options = { maxRequestBytes: 200, budgetBytes: 250, onReadable: () => undefined };
-    this.streams = [0, 1].map(() => this.fixture.store.watches.openStream(options));
+  constructor(queueBytes: number, budgetBytes: number) {
+    this.fixture = newFixture(undefined, undefined, undefined, queueBytes);
+    const options = { maxRequestBytes: 200, budgetBytes, onReadable: () => undefined };
+    this.streams = [0, 1].map((i) =>
+      this.fixture.store.watches.openStream({ ...options, isUnread: () => this.isUnread[i]! }),
+    );
   }
 
   write(
@@ -140,6 +146,7 @@ class World {
   }
 
   take(stream: number, bytes: number): void {
+    this.isUnread[stream] = false;
     for (const record of this.streams[stream]!.take(bytes)) this.#receive(stream, record);
   }
 
@@ -248,14 +255,18 @@ function reload(fixture: Fixture, compacted: number): void {
   assert.ok(store.revision >= source.store.revision);
 }
 
-function run(actions: readonly Action[]): void {
-  const world = new World();
+function run(actions: readonly Action[], queueBytes: number, budgetBytes = 250): World {
+  const world = new World(queueBytes, budgetBytes);
   for (const a of actions) {
     if ("put" in a || "del" in a || "multi" in a) world.write(a);
     else if ("create" in a) world.create(a.create);
     else if ("take" in a) world.take(a.take, a.bytes);
     else if ("sync" in a) world.sync(a.sync);
     else if ("progress" in a) world.streams[a.progress]!.requestProgress();
+    else if ("hold" in a) {
+      world.streams[a.hold]!.hold();
+      world.isUnread[a.hold] = a.isUnread;
+    } else if ("narrow" in a) world.streams[a.narrow]!.windowBytes = a.to;
     else if ("hide" in a) world.fixture.rows.hideAll();
     else if ("reload" in a) reload(world.fixture, world.compacted);
     else {
@@ -267,10 +278,28 @@ function run(actions: readonly Action[]): void {
   }
   world.drain();
   world.check();
+  return world;
 }
 
+const actions = fc.array(action, { minLength: 10, maxLength: 120 });
+const queueBytes = fc.constantFrom(1, 1000, 4000, 1e9);
+
 test("every watcher gets exactly its events, whatever else happens", async () => {
-  await fc.assert(fc.property(fc.array(action, { minLength: 10, maxLength: 120 }), run), {
-    numRuns: 500,
+  const property = fc.property(actions, queueBytes, (all, bytes) => void run(all, bytes));
+  await fc.assert(property, { numRuns: 500 });
+});
+
+test("little memory for the queues lets no compaction cancel a client that reads, or take a previous value", async () => {
+  // A store that is replaced, or that lacks a previous value, makes watchers fall behind by itself.
+  const isFair = (a: Action): boolean => !("reload" in a || "hide" in a);
+  const asReader = (a: Action): Action => {
+    if ("hold" in a) return { ...a, isUnread: false };
+    return "create" in a ? { create: { ...a.create, back: 0 } } : a;
+  };
+  const property = fc.property(actions, queueBytes, (all, bytes) => {
+    const story = all.filter(isFair).map(asReader);
+    const outcome = ({ watchers }: World) => watchers.map((it) => [it.canceledAt, it.got]);
+    assert.deepEqual(outcome(run(story, bytes, 1e6)), outcome(run(story, 1e9, 1e6)));
   });
+  await fc.assert(property, { numRuns: 200 });
 });

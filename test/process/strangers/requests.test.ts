@@ -110,6 +110,12 @@ const filling: Row[] = [
     ["client", "thread", "proxy"],
   ],
   [
+    "open watches on many connections",
+    800,
+    () => http2({ fields: callFields("Watch/Watch"), ...unfinished }, 2000),
+    ["thread"],
+  ],
+  [
     "open pages",
     100,
     () => http2({ fields: pageFields("POST", "/v3/watch"), ...unfinished }, 1000),

@@ -39,6 +39,11 @@ export const families = {
     seeds: ["slabs/1", "slabs/turns/3", "slabs/budgets/4"],
     troubles: ["values are fetched"],
   },
+  queues: {
+    adds: "the watch streams' queues share a few bytes, so that their events are dropped and read again",
+    seeds: ["queues/1", "queues/2", "queues/turns/3"],
+    troubles: ["a watch stream's events are dropped"],
+  },
   index: {
     adds: "the key index is checkpointed every few writes, and members crash and compact",
     seeds: ["index/1", "index/2", "index/turns/3", "index/behind/4"],

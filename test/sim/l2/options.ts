@@ -79,6 +79,7 @@ export function optionsOf(
     writeBehind: swarm.writeBehind,
     ...(swarm.keysOfTurn === undefined ? {} : { keysOfTurn: swarm.keysOfTurn }),
     bytesOfTurn: swarm.bytesOfTurn,
+    watchQueueBytes: swarm.watchQueueBytes,
     shareMs: swarm.shareMs,
     ...(swarm.faults.has("slices") ? { compaction: swarm.compaction } : {}),
   };

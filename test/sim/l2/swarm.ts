@@ -55,6 +55,7 @@ function markedFaults(seed: string): MemberFault[] {
   if (named.includes("slices")) named.push("compaction", "crash");
   if (named.includes("archive")) named.push("partition", "crash");
   if (named.includes("tokens")) named.push("auth");
+  if (named.includes("queues")) named.push("watch", "compaction");
   if (named.includes("budgets")) named.push("compaction");
   if (named.includes("copies")) named.push("behind", "index");
   if (named.includes("behind") || named.includes("slow")) named.push("partition", "crash");
@@ -104,6 +105,7 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     },
   }),
   large: (_, random) => ({ maxRequestBytes: random.pick([1_572_864, 2 << 20]) }),
+  queues: (_, random) => ({ watchQueueBytes: random.pick([1, 2_000, 20_000]) }),
   busy: () => ({ calmThinkUs: 15_000 }),
   budgets: ({ keysOfTurn = 4, bytesOfTurn = 100_000, keptLogBytes = 10_000 }) => ({
     keysOfTurn,
@@ -251,6 +253,7 @@ export interface MemberSwarm {
   readonly writeBehind?: MemberOptions["writeBehind"];
   readonly keysOfTurn?: number;
   readonly bytesOfTurn?: number;
+  readonly watchQueueBytes?: number;
   readonly shareMs?: number;
   readonly syncUs: number;
   readonly engineUs: number;

@@ -1,7 +1,8 @@
 /** Watch clients that move between members and check etcd's six watch guarantees. */
-import type { WatchRecord } from "../../../src/core/mvcc/index.ts";
+import type { WatchRecord, WatchStream } from "../../../src/core/mvcc/index.ts";
 import { emptyBytes, fromLatin1, toLatin1 } from "../../../src/lib/bytes/bytes.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
+import type { Member } from "../../../src/server/index.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../world.ts";
 import type { Budgets } from "./budgets.ts";
@@ -89,11 +90,7 @@ export class Watcher {
     };
     const stream: WatchSource =
       this.#threads?.watch(host, () => this.#schedule(host), sentAway) ??
-      member.kv.watches.openStream({
-        maxRequestBytes: 1_572_864,
-        budgetBytes: this.#budgetBytes,
-        onReadable: () => this.#schedule(host),
-      });
+      this.#openDirectly(host, member);
     this.#stream = stream;
     const startRevision = this.next;
     this.#cluster.world.note(`${this.name} from ${startRevision}`, host.actor);
@@ -110,6 +107,28 @@ export class Watcher {
       });
       member.catchUpWatchers();
     });
+  }
+
+  #openDirectly(host: Host, member: Member): WatchStream {
+    const hasQueues = this.#cluster.swarm.faults.has("queues");
+    const stream = member.kv.watches.openStream({
+      maxRequestBytes: 1_572_864,
+      budgetBytes: this.#budgetBytes,
+      onReadable: () => this.#schedule(host),
+      isUnread: () => hasQueues && this.#slowUs > 100_000,
+    });
+    if (!hasQueues) return stream;
+    stream.windowBytes = this.#random.pick([1, 1_000, 1 << 20]);
+    const rewind = stream.rewind.bind(stream);
+    stream.rewind = (mayDrop) => {
+      if (this.#random.chance(70)) stream.hold();
+      const before = stream.queuedBytes;
+      const lost = rewind(mayDrop);
+      if (stream.queuedBytes < before)
+        this.#cluster.happened("a watch stream's events are dropped");
+      return lost;
+    };
+    return stream;
   }
 
   #schedule(host: Host): void {

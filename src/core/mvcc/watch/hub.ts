@@ -11,13 +11,17 @@ import type { KeyChange } from "../requests/session.ts";
 import { MissingRows } from "../requests/session.ts";
 import type { Missing, Pin, RowRef, SyncResult, ValueStore, WatchStreamOptions } from "../types.ts";
 import { Backlogs, CatchUp } from "./catch-up.ts";
+import { OwedWatchers } from "./owed.ts";
 import { WatchedRanges } from "./ranges.ts";
 import type { MissedEvent } from "./scan.ts";
-import { type Watcher, WatchStream } from "./stream.ts";
+import { WatchStream } from "./stream.ts";
 import { UnsyncedWatchers } from "./unsynced.ts";
+import type { Watcher } from "./watcher.ts";
 
-/** The target size of one catch-up record. */
-const batchBytes = 1024 * 1024;
+/** What an event takes of the heap beside its bytes. */
+const eventViewBytes = 100;
+/** A watcher that has not caught up after this many budgets of its stream reads too slowly to be spared. */
+const sparedBudgets = 2;
 const noBytes = new Uint8Array(0);
 
 /** The store as the hub sees it. */
@@ -32,11 +36,20 @@ interface WatchedStore {
   readonly bytesOfTurn: number;
   /** Memory for the scans of watchers that catch up. */
   readonly scanBytes: number;
+  /** Memory for the queues of all streams together. */
+  readonly queueBytes: number;
 }
 
 export class WatchHub {
   /** How often a write has met a watcher of its key, since startup. */
   notified = 0;
+  /**
+   * All memory that was ever taken for something that a queue may keep alive. An event's bytes count
+   * once. The queues keep no more than has been taken since their oldest event came.
+   */
+  allocatedBytes = 0;
+  /** The `allocatedBytes` at which to look for old queues again. */
+  #sweepAt = 0;
   readonly #values: ValueStore;
   readonly #store: WatchedStore;
   readonly #synced = new WatchedRanges<Watcher>();
@@ -49,12 +62,7 @@ export class WatchHub {
    * sets of `#synced`, so they include watchers that are added later.
    */
   #touched: Set<Iterable<Watcher>> | undefined;
-  /**
-   * Watchers that a long write made unsynced. A compaction does not cancel them unless their stream
-   * is full. `#owedPin` pins the revision before the oldest event that they need.
-   */
-  readonly #owed = new Set<Watcher>();
-  #owedPin: Pin | undefined;
+  readonly #owed: OwedWatchers;
   /** Bytes of the events that this call of `notify` or `syncUnsynced` has built from stored rows. */
   #encodedBytes = 0;
   /** Set while the store is being restored: the revision it had before. */
@@ -63,6 +71,7 @@ export class WatchHub {
   constructor(values: ValueStore, store: WatchedStore) {
     this.#values = values;
     this.#store = store;
+    this.#owed = new OwedWatchers(store);
     this.#backlogs = new Backlogs(store.scanBytes);
   }
 
@@ -99,10 +108,13 @@ export class WatchHub {
    */
   notify(revision: Revision, changes: readonly KeyChange[]): void {
     if (this.#syncedCount === 0) return;
+    this.#sweep(revision);
     const late: Watcher[] = [];
     const { bytesOfTurn } = this.#store;
     this.#encodedBytes = 0;
     for (const change of changes) {
+      // Small values share buffers, so a queued event can keep those of unwatched keys alive.
+      this.allocatedBytes += change.bytes.length + eventViewBytes;
       let plain: Uint8Array | undefined;
       let withPrev: Uint8Array | "missing" | undefined;
       this.#synced.forEach(change.key, (watchers) => {
@@ -113,7 +125,7 @@ export class WatchHub {
           let event: Uint8Array | "missing";
           if (watcher.prevKv) {
             const isTooMuch = withPrev === undefined && this.#encodedBytes >= bytesOfTurn;
-            if (isTooMuch) this.#owe(watcher, revision);
+            if (isTooMuch) this.#owed.add(watcher, revision);
             else withPrev ??= this.#eventWithPrev(revision, change);
             event = withPrev ?? "missing";
           } else {
@@ -127,11 +139,40 @@ export class WatchHub {
         }
       });
     }
-    for (const watcher of late) {
-      this.#synced.remove(watcher);
-      this.#syncedCount--;
-      this.#catchUpFrom(watcher, revision);
+    for (const watcher of late) this.#fallBehind(watcher, revision);
+  }
+
+  /** Empties the queues that keep too much memory alive. Synced watchers lack nothing before `next`. */
+  #sweep(next: number): void {
+    if (this.allocatedBytes < this.#sweepAt) return;
+    const { queueBytes } = this.#store;
+    this.#sweepAt = this.allocatedBytes + queueBytes / 4;
+    const keptFrom = this.#sweepAt - queueBytes;
+    for (const stream of this.#streams) if (stream.oldestAt < keptFrom) this.#rewind(stream, next);
+  }
+
+  /** A client that reads keeps the events that the history no longer has, and gets no more for now. */
+  #rewind(stream: WatchStream, next: number): void {
+    const { isUnread } = stream;
+    const lost = stream.rewind(
+      (watcher, revision) => isUnread || revision > this.#owed.readableFrom(watcher),
+    );
+    for (const [watcher, revision] of lost) {
+      if (watcher.state === "synced") this.#fallBehind(watcher, next);
+      watcher.nextRevision = Math.min(watcher.nextRevision, revision);
+      watcher.catchUp = undefined;
+      watcher.isRewound = true;
     }
+  }
+
+  /** Spares the watchers that would have had these events in their queues, had there been more memory. */
+  beforeCompaction(at: number): void {
+    for (const watcher of this.#unsynced.values()) {
+      const { stream, nextRevision } = watcher;
+      if (nextRevision > at || !(watcher.isRewound || stream.isNarrow)) continue;
+      this.#owed.add(watcher, nextRevision, watcher.behindAt + sparedBudgets * stream.budgetBytes);
+    }
+    this.#owed.advance();
   }
 
   /**
@@ -155,17 +196,10 @@ export class WatchHub {
     for (const watchers of touched) {
       for (const watcher of [...watchers]) {
         if (watcher.state !== "synced" || watcher.startRevision > revision) continue;
-        this.#synced.remove(watcher);
-        this.#syncedCount--;
-        this.#catchUpFrom(watcher, revision);
-        this.#owe(watcher, revision);
+        this.#fallBehind(watcher, revision);
+        this.#owed.add(watcher, revision);
       }
     }
-  }
-
-  #owe(watcher: Watcher, revision: Revision): void {
-    this.#owed.add(watcher);
-    this.#owedPin ??= this.#store.pin((revision - 1) as Revision);
   }
 
   /**
@@ -174,21 +208,10 @@ export class WatchHub {
    */
   syncUnsynced(budget: number): SyncResult {
     if (this.#restoringFrom !== undefined) return { kind: "idle" };
+    this.#sweep(this.revision + 1);
     const result = this.#syncSome(budget);
-    if (this.#owedPin !== undefined) this.#movePin(this.#owedPin);
+    this.#owed.advance();
     return result;
-  }
-
-  /** Advances the pin as watchers catch up. Waiting for `#owed` to empty could take forever. */
-  #movePin(pin: Pin): void {
-    let next = Number.POSITIVE_INFINITY;
-    for (const watcher of this.#owed) {
-      if (watcher.state !== "unsynced" || watcher.stream.full) this.#owed.delete(watcher);
-      else next = Math.min(next, watcher.nextRevision);
-      if (next - 1 <= pin.revision) return;
-    }
-    this.#owedPin = this.#owed.size > 0 ? this.#store.pin((next - 1) as Revision) : undefined;
-    pin.release();
   }
 
   #syncSome(budget: number): SyncResult {
@@ -198,7 +221,7 @@ export class WatchHub {
     for (let i = 0; i < waiting && left > 0; i++) {
       const watcher = this.#unsynced.next();
       if (watcher === undefined) return { kind: "idle" };
-      while (left > 0 && watcher.state === "unsynced" && !watcher.stream.full) {
+      while (left > 0 && watcher.state === "unsynced" && watcher.stream.room > 0) {
         const hasDelivered = this.#encodedBytes > 0;
         const step = this.#step(watcher, left);
         // The caller holds fetched rows until the answer is not "missing", so end the slice first.
@@ -206,7 +229,7 @@ export class WatchHub {
         left = this.#encodedBytes < this.#store.bytesOfTurn ? left - Math.max(1, step) : 0;
         if (watcher.catchUp === undefined) break;
       }
-      if (watcher.stream.full) watcher.catchUp = undefined;
+      if (watcher.stream.room === 0) watcher.catchUp = undefined;
       if (watcher.catchUp === undefined) this.#unsynced.toBack(watcher);
     }
     if (this.#unsynced.size === 0) this.#backlogs = new Backlogs(this.#store.scanBytes);
@@ -220,16 +243,12 @@ export class WatchHub {
   beforeReset(): void {
     this.#restoringFrom ??= this.#store.revision();
     this.#owed.clear();
-    this.#owedPin?.release();
-    this.#owedPin = undefined;
     this.#backlogs = new Backlogs(this.#store.scanBytes);
     for (const stream of this.#streams) {
       for (const watcher of stream.watchers) {
         watcher.catchUp = undefined;
         if (watcher.state !== "synced") continue;
-        this.#synced.remove(watcher);
-        this.#syncedCount--;
-        this.#catchUpFrom(watcher, Math.max(watcher.startRevision, this.#restoringFrom + 1));
+        this.#fallBehind(watcher, Math.max(watcher.startRevision, this.#restoringFrom + 1));
       }
     }
   }
@@ -263,7 +282,7 @@ export class WatchHub {
 
   /** Called by a stream after records were taken from its queue. */
   drained(stream: WatchStream): void {
-    if (!stream.full && this.#unsynced.wake(stream)) this.#store.onWork();
+    if (stream.room > 0 && this.#unsynced.wake(stream)) this.#store.onWork();
   }
 
   #makeSynced(watcher: Watcher): void {
@@ -271,14 +290,22 @@ export class WatchHub {
     watcher.catchUp = undefined;
     watcher.state = "synced";
     watcher.nextRevision = 0;
+    watcher.isRewound = false;
     this.#synced.add(watcher);
     this.#syncedCount++;
     // A long write in progress may already have changed its keys.
     this.#touched?.add([watcher]);
   }
 
+  #fallBehind(watcher: Watcher, revision: number): void {
+    this.#synced.remove(watcher);
+    this.#syncedCount--;
+    this.#catchUpFrom(watcher, revision);
+  }
+
   #catchUpFrom(watcher: Watcher, revision: number): void {
     watcher.state = "unsynced";
+    watcher.behindAt = watcher.stream.takenBytes;
     watcher.nextRevision = revision;
     this.#unsynced.add(watcher);
     this.#store.onWork();
@@ -286,7 +313,7 @@ export class WatchHub {
 
   /** Does one catch-up step. Returns its cost, or the rows that must be fetched first. */
   #step(watcher: Watcher, budget: number): number | Missing {
-    const compacted = this.#readableFrom(watcher);
+    const compacted = this.#owed.readableFrom(watcher);
     if (watcher.nextRevision < compacted) {
       this.dismiss(watcher);
       watcher.stream.endCompacted(watcher, compacted);
@@ -313,24 +340,19 @@ export class WatchHub {
     return 1;
   }
 
-  #readableFrom(watcher: Watcher): number {
-    const compacted = this.#store.compactRevision();
-    const pinned = this.#owed.has(watcher) ? this.#owedPin?.revision : undefined;
-    return Math.min(compacted, pinned ?? compacted);
-  }
-
   #deliver(watcher: Watcher, catchUp: CatchUp): number | Missing {
     const { backlog } = catchUp;
     const batch = catchUp.peek();
-    const from = this.#readableFrom(watcher);
+    const from = this.#owed.readableFrom(watcher);
     const missing = new MissingRows();
     const events: Uint8Array[] = [];
     let { bytes } = catchUp;
     let count = 0;
+    const bytesMax = Math.min(watcher.stream.room, watcher.stream.windowBytes);
     for (const missed of batch) {
       const isWhole =
         count === 0 ? !catchUp.isWithinRevision : missed.main !== batch[count - 1]!.main;
-      if (isWhole && bytes >= Math.min(watcher.stream.room, batchBytes)) break;
+      if (isWhole && bytes >= bytesMax) break;
       if (this.#encodedBytes >= this.#store.bytesOfTurn) break;
       const position = catchUp.position + count++;
       // The scan may be older than the compaction that removes this row.
@@ -340,6 +362,7 @@ export class WatchHub {
       if (event === undefined) continue;
       if (cached === undefined) {
         this.#encodedBytes += event.length;
+        this.allocatedBytes += event.length + eventViewBytes;
         backlog.keep(position, event);
       }
       events.push(event);
@@ -352,9 +375,9 @@ export class WatchHub {
     // All events of a revision are queued together.
     if (catchUp.isWithinRevision) return count;
     const last = batch[count - 1]!.main;
-    watcher.nextRevision = last + 1;
     const at = catchUp.exhausted ? backlog.target : last;
     watcher.stream.pushBatch(watcher, at, catchUp.events);
+    watcher.nextRevision = last + 1;
     catchUp.events = [];
     catchUp.bytes = 0;
     return count;
@@ -391,6 +414,7 @@ export class WatchHub {
     if (bytes === undefined) return "missing";
     this.#encodedBytes += bytes.length;
     const kv = change.tombstone ? deletedKeyValue(change.key, revision) : change.bytes;
+    this.allocatedBytes += kv.length + bytes.length + eventViewBytes;
     return encodeEvent(change.tombstone, kv, bytes);
   }
 }

@@ -1,33 +1,30 @@
 /**
  * The watchers of one watch stream and its queue of responses. The API layer takes records when the
  * socket is writable. The queue is limited in bytes: a watcher whose events do not fit becomes
- * unsynced and catches up from the history later.
+ * unsynced and catches up from the history later (src/core/mvcc/DESIGN.md#memory-of-the-queues).
  */
 
-import { toLatin1 } from "../../../lib/bytes/bytes.ts";
-import {
-  type WatchCreateRequest,
-  WatchFilter,
-  type WatchRecord,
-  type WatchStreamOptions,
-} from "../types.ts";
-import type { CatchUp } from "./catch-up.ts";
-import type { Watching } from "./ranges.ts";
-import type { Interest } from "./scan.ts";
+import type { WatchCreateRequest, WatchRecord, WatchStreamOptions } from "../types.ts";
+import { Watcher } from "./watcher.ts";
 
 /** The watch id of answers that belong to no watcher. */
 const noWatchId = -1;
 /** Events of several revisions share a record up to this size. */
 const coalesceBytes = 128 * 1024;
-/** A stream lags when its queue holds more than this fraction (1/n) of its budget. */
-const lagFraction = 8;
+/** The window of a client that has shown that it reads. */
+const fullWindowBytes = 1024 * 1024;
+/** Watchers that catch up fill the queue with this many windows. */
+const historyWindows = 5;
+/** What a record, and each of its events, takes of the heap. The event's own bytes are shared. */
+const recordHeapBytes = 256;
+const eventHeapBytes = 12;
 /** The estimated size of a response without its events. */
 const recordOverheadBytes = 64;
 /** Tag and length of an event in a response. */
 const eventOverheadBytes = 5;
 
 /** A record in the queue. */
-interface QueuedRecord extends WatchRecord {
+export interface QueuedRecord extends WatchRecord {
   revision: number;
   events: Uint8Array[];
   bytes: number;
@@ -36,70 +33,18 @@ interface QueuedRecord extends WatchRecord {
   control: boolean;
   /** The stream's epoch when it was queued; an older record takes no more events. */
   epoch: number;
-}
-
-export class Watcher implements Watching {
-  readonly stream: WatchStream;
-  readonly id: number;
-  readonly start: string;
-  readonly end: string | undefined;
-  readonly single: boolean;
-  readonly startRevision: number;
-  readonly prevKv: boolean;
-  readonly fragment: boolean;
-  readonly progressNotify: boolean;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-  /** The first revision not yet queued for it; meaningful while unsynced. */
-  nextRevision = 0;
-  /** "ended": cancelled by compaction, its id is still taken until the client cancels it. */
-  state: "synced" | "unsynced" | "ended" = "unsynced";
-  catchUp: CatchUp | undefined;
-  /** Whether the next progress tick should notify: no events went out since the last. */
-  progressDue = true;
-  /** The record that may take further events. */
-  open: QueuedRecord | undefined;
-  /** The revision being queued, and the state that `withdrawRevision` restores. */
-  revisionAt = 0;
-  eventsBefore = 0;
-  bytesBefore = 0;
-  revisionBefore = 0;
-
-  constructor(stream: WatchStream, id: number, request: WatchCreateRequest) {
-    const { key, rangeEnd } = request;
-    this.stream = stream;
-    this.id = id;
-    this.start = key.length === 0 ? "\0" : toLatin1(key);
-    this.single = rangeEnd.length === 0;
-    const open = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    this.end = this.single ? `${this.start}\0` : open ? undefined : toLatin1(rangeEnd);
-    this.startRevision = request.startRevision;
-    this.prevKv = request.prevKv;
-    this.fragment = request.fragment;
-    this.progressNotify = request.progressNotify;
-    this.noPut = request.filters.includes(WatchFilter.NoPut);
-    this.noDelete = request.filters.includes(WatchFilter.NoDelete);
-  }
-
-  wants(tombstone: boolean): boolean {
-    return tombstone ? !this.noDelete : !this.noPut;
-  }
-
-  /** Whether both get the same events for a revision. */
-  isLike(other: Interest): boolean {
-    return (
-      this.start === other.start &&
-      this.end === other.end &&
-      this.prevKv === other.prevKv &&
-      this.noPut === other.noPut &&
-      this.noDelete === other.noDelete
-    );
-  }
+  /** Undefined in a record without events. */
+  watcher: Watcher | undefined;
+  /** The watcher has every earlier revision from earlier records. */
+  firstRevision: number;
+  /** The hub's `allocatedBytes` when it was queued. */
+  allocatedAt: number;
 }
 
 /** What a stream needs from the hub. */
 interface StreamOwner {
   readonly revision: number;
+  allocatedBytes: number;
   admit(watcher: Watcher): void;
   dismiss(watcher: Watcher): void;
   drained(stream: WatchStream): void;
@@ -108,6 +53,10 @@ interface StreamOwner {
 
 /** All watchers of one gRPC stream. */
 export class WatchStream {
+  /** How much the client takes at a time. A smaller window makes records and catch-up smaller. */
+  windowBytes: number = fullWindowBytes;
+  /** The bytes of all records that have left the queue for the client. */
+  takenBytes = 0;
   readonly #hub: StreamOwner;
   readonly #options: WatchStreamOptions;
   readonly #watchers = new Map<number, Watcher>();
@@ -117,6 +66,9 @@ export class WatchStream {
   #nextId = 0;
   #epoch = 0;
   #closed = false;
+  #isHeld = false;
+  /** Its events were dropped, so it gets none from the history until the next `take`. */
+  #isRewound = false;
 
   constructor(hub: StreamOwner, options: WatchStreamOptions) {
     this.#hub = hub;
@@ -155,9 +107,29 @@ export class WatchStream {
     return this.#queuedBytes >= this.#options.budgetBytes;
   }
 
-  /** The bytes left in the queue's budget. */
+  get budgetBytes(): number {
+    return this.#options.budgetBytes;
+  }
+
+  /** How many more bytes its watchers may get from the history. */
   get room(): number {
-    return Math.max(0, this.#options.budgetBytes - this.#queuedBytes);
+    const most = Math.min(this.#options.budgetBytes, historyWindows * this.windowBytes);
+    return this.#isRewound ? 0 : Math.max(0, most - this.#queuedBytes);
+  }
+
+  /** Whether its window, and not only its budget, limits `room`. */
+  get isNarrow(): boolean {
+    return historyWindows * this.windowBytes < this.#options.budgetBytes;
+  }
+
+  get isUnread(): boolean {
+    return this.#options.isUnread?.() === true;
+  }
+
+  /** The hub's `allocatedBytes` when the oldest queued event came. Infinity without one. */
+  get oldestAt(): number {
+    const oldest = this.#queue.find((record) => record.watcher !== undefined);
+    return oldest?.allocatedAt ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -229,18 +201,35 @@ export class WatchStream {
     }
   }
 
-  /** Dequeues about `maxBytes` of records, and at least one if any is queued. */
+  /** The bytes that `take` would dequeue. */
+  nextBytes(maxBytes: number): number {
+    let bytes = 0;
+    for (const record of this.#queue) {
+      if (bytes > 0 && bytes + record.bytes > maxBytes) break;
+      bytes += record.bytes;
+    }
+    return bytes;
+  }
+
+  /** Call it when nothing can be taken for now. Until the next `take`, all queued events may be dropped. */
+  hold(): void {
+    // The first record must not outgrow the room that is being waited for.
+    if (!this.#isHeld) this.#epoch++;
+    this.#isHeld = true;
+  }
+
+  /** Dequeues up to `maxBytes` of records, and at least one if any is queued. */
   take(maxBytes: number): WatchRecord[] {
     const taken: WatchRecord[] = [];
     let bytes = 0;
     let count = 0;
-    while (count < this.#queue.length && (taken.length === 0 || bytes < maxBytes)) {
-      const record = this.#queue[count++]!;
+    for (const record of this.#queue) {
+      if (bytes > 0 && bytes + record.bytes > maxBytes) break;
+      count++;
       bytes += record.bytes;
       if (record.control) this.#queuedAnswers--;
       // An idle watcher would otherwise keep its last events.
-      const watcher = this.#watchers.get(record.watchId);
-      if (watcher?.open === record) watcher.open = undefined;
+      if (record.watcher?.open === record) record.watcher.open = undefined;
       if (record.events.length === 0 && !record.control) continue;
       if (record.splittable) taken.push(...split(record, this.#options.maxRequestBytes));
       else taken.push(record);
@@ -248,8 +237,42 @@ export class WatchStream {
     this.#queue = this.#queue.slice(count);
     this.#epoch++;
     this.#queuedBytes -= bytes;
-    if (bytes > 0) this.#hub.drained(this);
+    this.takenBytes += bytes;
+    const hasMoreRoom = bytes > 0 || this.#isRewound;
+    this.#isHeld = this.#isRewound = false;
+    if (hasMoreRoom) this.#hub.drained(this);
     return taken;
+  }
+
+  /**
+   * Drops the queued events that `mayDrop` allows, and the progress notifications after them. It must
+   * allow a revision if it has allowed an earlier one. Returns each watcher that had events, with the
+   * first revision that it has lost. That is Infinity if it has lost none.
+   */
+  rewind(mayDrop: (watcher: Watcher, revision: number) => boolean): Map<Watcher, number> {
+    const lost = new Map<Watcher, number>();
+    let hasDropped = false;
+    this.#queue = this.#queue.filter((record, i) => {
+      const { watcher, firstRevision } = record;
+      // A stream that is being read keeps its first record, so that it gets on however large that is.
+      const isDropped =
+        watcher === undefined
+          ? hasDropped && !record.created && !record.canceled
+          : (this.#isHeld || i > 0) && mayDrop(watcher, firstRevision);
+      if (watcher !== undefined) {
+        const first = lost.get(watcher) ?? Number.POSITIVE_INFINITY;
+        lost.set(watcher, isDropped ? Math.min(first, firstRevision) : first);
+        watcher.open = undefined;
+        watcher.revisionAt = 0;
+      }
+      if (!isDropped) return true;
+      hasDropped = true;
+      this.#queuedBytes -= record.bytes;
+      if (record.control) this.#queuedAnswers--;
+      return false;
+    });
+    this.#isRewound = true;
+    return lost;
   }
 
   /** Ends all watchers; nothing is queued any more. */
@@ -278,10 +301,8 @@ export class WatchStream {
     }
     const record = watcher.open!;
     const bytes = event.length + eventOverheadBytes;
-    // An event is a view of a larger buffer. A lagging stream copies it, so that its queue does not
-    // keep many such buffers alive.
-    const lags = this.#queuedBytes * lagFraction > this.#options.budgetBytes;
-    record.events.push(lags ? new Uint8Array(event) : event);
+    record.events.push(event);
+    this.#hub.allocatedBytes += eventHeapBytes;
     record.bytes += bytes;
     record.revision = revision;
     this.#queuedBytes += bytes;
@@ -300,12 +321,12 @@ export class WatchStream {
     watcher.revisionAt = 0;
   }
 
-  /** Queues a batch of the history for an unsynced watcher. */
+  /** Queues a batch of the history for an unsynced watcher, from its `nextRevision` on. */
   pushBatch(watcher: Watcher, revision: number, events: Uint8Array[]): void {
-    const record = this.#record(watcher.id);
+    const record = this.#recordFor(watcher, watcher.nextRevision);
     record.revision = revision;
-    record.splittable = watcher.fragment;
     record.events = events;
+    this.#hub.allocatedBytes += eventHeapBytes * events.length;
     for (const event of events) record.bytes += event.length + eventOverheadBytes;
     watcher.open = undefined;
     watcher.revisionAt = 0;
@@ -315,9 +336,9 @@ export class WatchStream {
 
   #beginRevision(watcher: Watcher, revision: number): void {
     let record = watcher.open;
-    if (record === undefined || record.epoch !== this.#epoch || record.bytes >= coalesceBytes) {
-      record = this.#record(watcher.id);
-      record.splittable = watcher.fragment;
+    const isLong = (record?.bytes ?? 0) >= Math.min(coalesceBytes, this.windowBytes / 2);
+    if (record === undefined || record.epoch !== this.#epoch || isLong) {
+      record = this.#recordFor(watcher, revision);
       watcher.open = record;
       this.#push(record);
     }
@@ -350,6 +371,15 @@ export class WatchStream {
     };
   }
 
+  #recordFor(watcher: Watcher, firstRevision: number): QueuedRecord {
+    const record = this.#record(watcher.id);
+    record.splittable = watcher.fragment;
+    record.watcher = watcher;
+    record.firstRevision = firstRevision;
+    this.#hub.allocatedBytes += recordHeapBytes;
+    return record;
+  }
+
   #record(watchId: number): QueuedRecord {
     return {
       watchId,
@@ -364,6 +394,9 @@ export class WatchStream {
       splittable: false,
       control: false,
       epoch: this.#epoch,
+      watcher: undefined,
+      firstRevision: 0,
+      allocatedAt: this.#hub.allocatedBytes,
     };
   }
 

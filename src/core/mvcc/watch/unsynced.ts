@@ -1,13 +1,14 @@
 /**
  * The watchers that are behind, and whose turn it is. Streams take turns, and so do the watchers of
- * one stream. A full stream leaves the line until it is read, so stalled watchers cost nothing.
+ * one stream. A stream without room leaves the line until it is read, so stalled watchers cost nothing.
  */
-import type { Watcher, WatchStream } from "./stream.ts";
+import type { WatchStream } from "./stream.ts";
+import type { Watcher } from "./watcher.ts";
 
 export class UnsyncedWatchers {
   /** No line is empty. */
   readonly #ofStream = new Map<WatchStream, Line<Watcher>>();
-  /** Has every stream of `#ofStream` that is not full, and may have full ones. */
+  /** Has every stream of `#ofStream` that has room, and may have others. */
   readonly #streams = new Line<WatchStream>();
   #size = 0;
 
@@ -42,11 +43,11 @@ export class UnsyncedWatchers {
     return true;
   }
 
-  /** The watcher whose turn it is. Undefined if all streams are full. */
+  /** The watcher whose turn it is. Undefined if no stream has room. */
   next(): Watcher | undefined {
     for (let stream = this.#streams.first; stream !== undefined; stream = this.#streams.first) {
       const watcher = this.#ofStream.get(stream)!.first!;
-      if (!stream.full) return watcher;
+      if (stream.room > 0) return watcher;
       // Only a revision that is half encoded is worth its memory.
       if (watcher.catchUp?.isWithinRevision !== true) watcher.catchUp = undefined;
       this.#streams.delete(stream);
@@ -60,11 +61,12 @@ export class UnsyncedWatchers {
     this.#streams.toBack(watcher.stream);
   }
 
+  *values(): Generator<Watcher> {
+    for (const watchers of this.#ofStream.values()) yield* watchers.values();
+  }
+
   some(test: (watcher: Watcher) => boolean): boolean {
-    for (const watchers of this.#ofStream.values()) {
-      for (const watcher of watchers.values()) if (test(watcher)) return true;
-    }
-    return false;
+    return this.values().some(test);
   }
 }
 

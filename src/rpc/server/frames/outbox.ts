@@ -119,7 +119,7 @@ export class Outbox {
         call.inOutbox = false;
         continue;
       }
-      switch (this.#write(call, w)) {
+      switch (this.#write(call, w, Math.min(streamQuantumBytes, flushBytes))) {
         case "later":
           this.#ready.push(call);
           break;
@@ -139,7 +139,7 @@ export class Outbox {
     }
   }
 
-  #write(call: ServerCall, w: FrameWriter): Outcome {
+  #write(call: ServerCall, w: FrameWriter, quantumBytes: number): Outcome {
     if (!call.headersSent) {
       if (call.isPage) {
         this.encoder.writePageHeaders(w, call.id, call.httpStatus, call.headers);
@@ -148,13 +148,13 @@ export class Outbox {
       else this.encoder.writeHeaders(w, call.id, responseHeaders(call));
       call.headersSent = true;
     }
-    let quantum = streamQuantumBytes;
+    let quantum = quantumBytes;
     while (call.leftBytes > 0) {
       if (quantum <= 0) return "later";
       if (call.sendWindow <= 0) return "streamWindow";
       // The stream that has used up the window waits behind those that got none of it.
-      if (this.window <= 0) return quantum < streamQuantumBytes ? "later" : "connectionWindow";
-      const n = Math.min(call.leftBytes, call.sendWindow, this.window, this.maxFrameBytes);
+      if (this.window <= 0) return quantum < quantumBytes ? "later" : "connectionWindow";
+      const n = Math.min(call.leftBytes, call.sendWindow, this.window, this.maxFrameBytes, quantum);
       w.reserve(frameHeaderBytes);
       w.at = putFrameHeader(w.buffer, w.at, n, FrameType.data, 0, call.id);
       call.writeNext(w, n);
