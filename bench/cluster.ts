@@ -30,7 +30,8 @@ export async function createCluster(
     const members = await createMembers(program, folder, count, serverFlags);
     return { members: members.map((member) => stack.use(member)) };
   }
-  const flags = [...serverFlags, ...writeCertificates(folder)];
+  writeCertificates(folder);
+  const flags = [...serverFlags, ...tlsFlags(folder)];
   const read = (name: string): Buffer => readFileSync(join(folder, `${name}.pem`));
   const tls = { ca: read("ca"), cert: read("cert"), key: read("key") };
   const free = await freePorts(3 * count);
@@ -72,8 +73,7 @@ export function leaderOf(members: readonly Member[]): Promise<Member> {
   });
 }
 
-/** Clients and peers must both show a certificate, as in the operator's clusters. Returns the flags. */
-function writeCertificates(folder: string): string[] {
+function writeCertificates(folder: string): void {
   const validity = { notBefore: new Date(), notAfter: new Date(Date.now() + 86_400_000) };
   const authority = makeAuthority({ ...validity, commonName: "bench authority" });
   const leaf = issueLeaf(authority, {
@@ -82,15 +82,15 @@ function writeCertificates(folder: string): string[] {
     hosts: ["127.0.0.1"],
     usages: ["server", "client"],
   });
-  const write = (name: string, pem: string): string => {
-    writeFileSync(join(folder, name), pem);
-    return join(folder, name);
-  };
-  const flags = [
-    `cert-file=${write("cert.pem", leaf.cert)}`,
-    `key-file=${write("key.pem", leaf.key)}`,
-    `trusted-ca-file=${write("ca.pem", authority.cert)}`,
-    "client-cert-auth",
-  ];
-  return flags.flatMap((flag) => [`--${flag}`, `--peer-${flag}`]);
+  const files = { cert: leaf.cert, key: leaf.key, ca: authority.cert };
+  for (const [name, pem] of Object.entries(files)) writeFileSync(join(folder, `${name}.pem`), pem);
 }
+
+/** Clients and peers must both show a certificate, as in the operator's clusters. */
+export const tlsFlags = (folder: string): string[] =>
+  [
+    `cert-file=${join(folder, "cert.pem")}`,
+    `key-file=${join(folder, "key.pem")}`,
+    `trusted-ca-file=${join(folder, "ca.pem")}`,
+    "client-cert-auth",
+  ].flatMap((flag) => [`--${flag}`, `--peer-${flag}`]);

@@ -16,6 +16,7 @@
 #   run.sh sick [FLAGS]     a member with a hung or slow disk, beside etcd (bench/sick/main.ts)
 #   run.sh bad-days [FLAGS] clients during many kinds of trouble, beside etcd (bench/bad-days/main.ts)
 #   run.sh noisy [FLAGS]    a quiet client beside an abusive one, beside etcd (bench/noisy/main.ts)
+#   run.sh fleet [FLAGS]    thousands of clients with little each, beside etcd (bench/fleet/main.ts)
 #   run.sh sizing [FLAGS]   a member's memory and disk (bench/sizing.ts)
 #   run.sh memory [FLAGS]   memory at rest and restarts, beside etcd (bench/memory.ts)
 #   run.sh operator [FLAGS] the operator with many idle clusters (bench/operator.ts)
@@ -37,7 +38,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-case "${1:-}" in everyday | sick | bad-days | noisy) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
+case "${1:-}" in everyday | sick | bad-days | noisy | fleet) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 case "${1:-}" in disaster | losses | promotion | recovery | switchover | waits) exec $node "e2e/timings/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"

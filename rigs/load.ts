@@ -54,6 +54,15 @@ export const abuserFlags = ({ abuse, atOnce }: Abuser): string[] => [
   `-clients=${atOnce}`,
 ];
 
+/** For the workloads of e2e/tools/bench/fleet.go, which run their scene once. */
+export const fleetFlags = (workload: string, agents: number): string[] => [
+  `-workload=${workload}`,
+  `-agents=${agents}`,
+  "-warmup=0s",
+  "-key-space=60000",
+  "-value-size=250",
+];
+
 export const lowestPriority: readonly string[] = ["nice", "-n", "19"];
 
 /** Of every user. */

@@ -7,11 +7,12 @@ import { statfsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { begun, finish } from "../../rigs/load.ts";
+import { begun, finish, fleetFlags } from "../../rigs/load.ts";
 import type { WriteLimit } from "../../rigs/machine/cgroups.ts";
 import type { Member } from "../../rigs/members/member.ts";
 import { fillDisk } from "../../rigs/members/small-disks.ts";
 import type { Condition } from "../../rigs/network/network.ts";
+import { memoryBytesOf } from "../processes.ts";
 import { putAll } from "./puts.ts";
 import type { Puts, Trouble } from "./rows.ts";
 import { gracePeriodMs, type Host, type Scene, startAgain } from "./stage.ts";
@@ -151,4 +152,21 @@ export async function restartInMemory(
   const start = member.running ? "served again" : "did not start again";
   const fate = hasSurvived ? start : "ended before its stop";
   return `the member reached its limit, took ${done} of ${puts.count} large puts and ${fate}; kills for memory: ${memoryGroup!.kills()}`;
+}
+
+/** The agents' own requests are not among the row's figures, so the evidence counts their failures. */
+export async function listAtOnce(
+  { victims, load }: Scene,
+  { agents, mbit }: Extract<Trouble, { kind: "fleet" }>,
+): Promise<string> {
+  const { member, memoryGroup } = victims[0]!;
+  const fromMs = Date.now();
+  const served = finish(load(victims, ...fleetFlags("fleetlists", agents), `-mbit=${mbit}`));
+  // Agents would wait minutes for a member that has ended.
+  const result = await Promise.race([served, member.ended().then(() => undefined)]);
+  const seconds = Math.round((Date.now() - fromMs) / 1000);
+  if (result === undefined)
+    return `the member ended after ${seconds} s; kills for memory: ${memoryGroup!.kills()}`;
+  const peak = mebibytes(memoryBytesOf(member.pid!, "VmHWM"));
+  return `${result.ops} agents were served in ${seconds} s and ${result.errors} failed, at a peak of ${peak} MiB`;
 }

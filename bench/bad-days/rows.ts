@@ -40,6 +40,13 @@ export type Trouble =
   | { readonly kind: "narrowLink"; readonly bytesPerSecond: number; readonly missedBytes: number }
   /** The member restarts after the puts. */
   | { readonly kind: "littleMemory"; readonly limitBytes: number; readonly puts: Puts }
+  /** Agents with TLS connect, list 60 kB to 900 kB and watch, all at once and through one link. */
+  | {
+      readonly kind: "fleet";
+      readonly agents: number;
+      readonly mbit: number;
+      readonly limitBytes: number;
+    }
   /** The victim's links have this delay in each direction until it has stopped. */
   | { readonly kind: "stopDuringWrites"; readonly delayMs: number };
 
@@ -233,14 +240,20 @@ export const rows: readonly Row[] = [
     // These clients send new requests to the other members, so only those under way can fail.
     { seconds: 5, traffic: { ...usual, kinds: ["all"], putsPerSecond: 10 } },
   ),
+  each(
+    "5,000 agents list at once, in 768 MiB",
+    ["all"],
+    { kind: "fleet", agents: 5000, mbit: 200, limitBytes: 768 << 20 },
+    { seconds: 100, traffic: light },
+  ),
 ].flat();
 
 /** In the rows about limits, a member that ends counts against its store. In the others, it fails the trial. */
 export const isAboutLimits = ({ trouble }: Row): boolean =>
-  ["limitedDisk", "fullDisk", "narrowLink", "littleMemory", "stopDuringWrites"].includes(
+  ["limitedDisk", "fullDisk", "narrowLink", "littleMemory", "stopDuringWrites", "fleet"].includes(
     trouble.kind,
   );
 
 /** Such a row would disturb other rows, or its figures depend on free processors. */
 export const runsAlone = ({ trouble }: Row): boolean =>
-  trouble.kind === "flood" || trouble.kind === "restart";
+  ["flood", "restart", "fleet"].includes(trouble.kind);

@@ -11,7 +11,7 @@ import { callerAmong } from "../../rigs/machine/proc.ts";
 import type { Member, Program } from "../../rigs/members/member.ts";
 import { freePorts } from "../../rigs/network/free-ports.ts";
 import { Network } from "../../rigs/network/network.ts";
-import { leaderOf } from "../cluster.ts";
+import { leaderOf, tlsFlags } from "../cluster.ts";
 import { temporaryFolder } from "../processes.ts";
 import { createOnDisks } from "../sick/stage.ts";
 import { putAll } from "./puts.ts";
@@ -35,7 +35,7 @@ export interface Host {
   readonly syncs: SlowSyncs | undefined;
   /** Set in the rows that limit the disk's rate. */
   readonly diskGroup: DiskGroup | undefined;
-  /** Set in the row that limits memory. */
+  /** Set in the rows that limit memory. */
   readonly memoryGroup: MemoryGroup | undefined;
   readonly start: () => void;
 }
@@ -103,10 +103,10 @@ export async function createStage(
   const network = stack.use(new Network());
   // The members end first.
   const groups = stack.use(new DisposableStack());
-  const { members, disks } = await createOnDisks(
+  const { members, disks, tlsFolder } = await createOnDisks(
     program,
     traffic.members,
-    "plain",
+    trouble.kind === "fleet" ? "tls" : "plain",
     diskBytesFor(row),
     stack,
   );
@@ -121,11 +121,12 @@ export async function createStage(
     const diskGroup =
       trouble.kind === "limitedDisk" ? groups.use(new DiskGroup(disk.device)) : undefined;
     const memoryGroup =
-      trouble.kind === "littleMemory" ? groups.use(new MemoryGroup(trouble.limitBytes)) : undefined;
+      "limitBytes" in trouble ? groups.use(new MemoryGroup(trouble.limitBytes)) : undefined;
     const command = (diskGroup ?? memoryGroup)?.wrap(program.command) ?? program.command;
     // These flags replace those of the other benchmarks.
+    const own = tlsFolder === undefined ? (flags[i] ?? []) : tlsFlags(tlsFolder);
     const start = (): void =>
-      member.start({ program: syncs?.program ?? { ...program, command }, flags: flags[i] ?? [] });
+      member.start({ program: syncs?.program ?? { ...program, command }, flags: own });
     return { member, disk, syncs, diskGroup, memoryGroup, start };
   });
   stack.defer(() => {
@@ -135,7 +136,7 @@ export async function createStage(
   for (const { start } of hosts) start();
   await Promise.all(members.map((member) => member.ready()));
   // Quoin loads its gateway at the first request. On a busy machine, that pause can cause an election.
-  for (const { endpoint } of members) {
+  for (const { endpoint } of tlsFolder === undefined ? members : []) {
     await (await fetch(`${endpoint}/v3/maintenance/status`, { method: "POST", body: "{}" })).text();
   }
   if (preload !== undefined) {
@@ -149,9 +150,13 @@ export async function createStage(
   if (hasAuth) await enableAuth(hosts[0]!.member, "flood");
   // The steady clients log in as root.
   const login = hasAuth ? ["-user=flood", `-password=${password}`] : [];
+  const tls = tlsFolder === undefined ? [] : [`-tls=${tlsFolder}`];
   const load: Stage["load"] = (targets, ...own) => {
     const endpoints = targets.map(({ member }) => member.endpoint).join(",");
-    return startLoad([tool, `-endpoints=${endpoints}`, "-warmup=0s", ...login, ...own], stack);
+    return startLoad(
+      [tool, `-endpoints=${endpoints}`, "-warmup=0s", ...login, ...tls, ...own],
+      stack,
+    );
   };
   return { hosts, network, load };
 }

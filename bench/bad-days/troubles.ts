@@ -7,7 +7,7 @@ import { begun, finish } from "../../rigs/load.ts";
 import { CpuGroups } from "../../rigs/machine/cgroups.ts";
 import { threadStatesOf } from "../../rigs/machine/proc.ts";
 import type { Condition } from "../../rigs/network/network.ts";
-import { fillUp, limitDisks, narrowLink, restartInMemory } from "./limits.ts";
+import { fillUp, limitDisks, listAtOnce, narrowLink, restartInMemory } from "./limits.ts";
 import type { Row, Stutter, Trouble } from "./rows.ts";
 import { gracePeriodMs, type Host, type Scene, type Stage, startAgain } from "./stage.ts";
 
@@ -195,6 +195,8 @@ export function cause({ trouble, victims, seconds }: Row, stage: Stage): Promise
       return narrowLink(scene, trouble);
     case "littleMemory":
       return restartInMemory(scene, trouble);
+    case "fleet":
+      return listAtOnce(scene, trouble);
     case "stopDuringWrites":
       return stopDuringWrites(scene, trouble.delayMs);
   }
