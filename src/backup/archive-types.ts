@@ -60,6 +60,12 @@ export const isExpectedGap = ({ cause }: Pick<Gap, "cause">): boolean =>
 /** A status has only the newest gaps. */
 export const reportedGapsMax = 5;
 
+/**
+ * A hundred years, which stands for "delete nothing". The operator sets this window during a
+ * restore, which may need any base.
+ */
+export const endlessWindowMs = 36_500 * 86_400_000;
+
 /** A standby's problem that is no failure with a code. Its status line has either as `problem-reason`. */
 export type StandbyReason =
   | "InvalidRequest"

@@ -14,6 +14,7 @@ import { historyKey, rejectionKey } from "../archive/names.ts";
 import { endOf } from "../archive/origin.ts";
 import { rejectedName } from "../archive/rejections.ts";
 import { activeSealed } from "../archive/sealed.ts";
+import { endlessWindowMs } from "../archive-types.ts";
 import { isLater, liveHistories } from "../graph/index.ts";
 import { baseName } from "../object-keys.ts";
 import { defaultWindowMs } from "../options.ts";
@@ -35,8 +36,6 @@ export const graceMs = 86_400_000;
 const periods = 7;
 /** Extra bases were taken to keep replays short, so more of them stay. */
 const periodsOfExtras = 56;
-/** The operator sets a window of a hundred years during a restore, which may need any extra base. */
-const endlessWindowMs = 36_500 * 86_400_000;
 
 const isVerified = ({ manifest }: ArchiveBase): boolean => manifest.verified !== undefined;
 const isExtra = ({ manifest }: ArchiveBase): boolean => manifest.archive?.extra === true;

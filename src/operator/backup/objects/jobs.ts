@@ -4,6 +4,7 @@
  * A lineage tells apart clusters that had the same name, and a cluster's ancestors are the lineages
  * that it was restored from (docs/concepts.md#lineages). Retention goes by both.
  */
+import { endlessWindowMs } from "../../../backup/index.ts";
 import { inHours } from "../../../lib/text/duration.ts";
 import { slipInAge } from "../../../lib/text/typing-slips.ts";
 import {
@@ -175,8 +176,8 @@ export function ancestorsEnv({ status }: EtcdCluster): V1EnvVar[] {
 const windowEnv = (value: string | undefined): V1EnvVar[] =>
   value ? [{ name: "BACKUP_ARCHIVE_WINDOW", value }] : [];
 
-/** A hundred years, which stands for "delete nothing". */
-export const longestWindow = "876000h";
+/** `endlessWindowMs` as the value of a flag. */
+export const longestWindow = `${endlessWindowMs / 3_600_000}h`;
 
 /**
  * How far back spec.continuous keeps the log. While a restore reads this cluster's backups, nothing
