@@ -122,7 +122,7 @@ export function borrowedLocation(
   };
 }
 
-/** The folder of source.location, if that has data of the cluster's own name. */
+/** The folder that source.location names, whichever cluster's it is. Undefined for a file outside one. */
 export function locationFolder(
   cluster: EtcdCluster,
   schedules: readonly EtcdBackupSchedule[],
@@ -130,12 +130,25 @@ export function locationFolder(
   const restore = cluster.spec.bootstrap?.restore;
   const location = restore?.source?.location;
   if (restore === undefined || location === undefined) return undefined;
-  const side = sideOf(cluster);
-  const isInFolder = location.key === undefined || location.key.startsWith(`${side}/`);
-  if (backedUpCluster(cluster, restore.source) !== side || !isInFolder) return undefined;
+  const name = backedUpCluster(cluster, restore.source);
+  if (name === undefined || location.key?.startsWith(`${name}/`) === false) return undefined;
   const lender = lenderOf(cluster, schedules);
   const storage = storageOfLocation(borrowedLocation(location, restore, lender));
-  return { uri: folderName(storage, side), storage, ...readerSettings(restore, lender) };
+  return {
+    uri: folderName(storage, name),
+    storage,
+    ...(name !== sideOf(cluster) && { cluster: name }),
+    ...readerSettings(restore, lender),
+  };
+}
+
+/** The folder of source.location, if that has data of the cluster's own name. */
+export function ownLocationFolder(
+  cluster: EtcdCluster,
+  schedules: readonly EtcdBackupSchedule[],
+): Folder | undefined {
+  const folder = locationFolder(cluster, schedules);
+  return folder?.cluster === undefined ? folder : undefined;
 }
 
 /** What the guard reads before a new cluster first serves: each folder once. */
@@ -144,6 +157,6 @@ export function guardedFolders(
   schedules: readonly EtcdBackupSchedule[],
 ): Folder[] {
   const folders: Folder[] = scheduleFolders(cluster, schedules);
-  const named = locationFolder(cluster, schedules);
+  const named = ownLocationFolder(cluster, schedules);
   return named && !folders.some((it) => it.uri === named.uri) ? [...folders, named] : folders;
 }

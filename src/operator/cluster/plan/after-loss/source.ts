@@ -10,7 +10,7 @@ import {
 import {
   guardedFolders,
   lenderOf,
-  locationFolder,
+  ownLocationFolder,
   readerSettings,
   usesSchedules,
 } from "../../objects/index.ts";
@@ -43,7 +43,8 @@ export function reads(
 ): boolean {
   if (usesSchedules(restore)) return true;
   const referred = referredBy(facts, restore);
-  if (referred === undefined) return folder === locationFolder(facts.cluster, facts.schedules)?.uri;
+  if (referred === undefined)
+    return folder === ownLocationFolder(facts.cluster, facts.schedules)?.uri;
   return folder === folderOf(facts, referred) && (schedule ?? referred) === referred;
 }
 

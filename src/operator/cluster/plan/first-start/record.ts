@@ -8,16 +8,13 @@ import {
   type EtcdClusterStatus,
   type FirstStart,
   pastRestore,
-  sideOf,
 } from "../../../types/index.ts";
 import {
   type Folder,
-  folderName,
   guardedFolders,
-  readerSettings,
+  locationFolder,
   scheduleFolders,
   skipsGuard,
-  storageOfLocation,
 } from "../../objects/index.ts";
 import type { Facts } from "../facts/facts.ts";
 import { bootstrapTransition } from "../seed/source.ts";
@@ -104,9 +101,6 @@ export function foldersToSurvey(facts: Facts): Folder[] {
 /** The folder that a lookup for source.location searches, whichever name it has. */
 export function sourceFolder(facts: Facts): Folder | undefined {
   const restore = facts.cluster.spec.bootstrap?.restore;
-  const { location } = restore?.source ?? {};
-  if (location === undefined || (location.key ?? restore?.standby) !== undefined) return undefined;
-  const { cluster = sideOf(facts.cluster) } = location;
-  const storage = storageOfLocation(location);
-  return { uri: folderName(storage, cluster), storage, cluster, ...readerSettings(restore) };
+  const isSearched = (restore?.source?.location?.key ?? restore?.standby) === undefined;
+  return isSearched ? locationFolder(facts.cluster, schedulesOf(facts)) : undefined;
 }
