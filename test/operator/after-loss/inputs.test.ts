@@ -91,6 +91,19 @@ test("status.stored has no time while the archive grows, and gets one when it st
   assert.equal(storedStatus(shared, backup, true)?.problem, "Ambiguous");
 });
 
+test("status.stored takes the site of a later safety backup of the same members", () => {
+  const backup = backupOf(records.success({ origin: { sequence: 1, site: "old" } }));
+  const siteAfter = (startTime: string, clusterID?: string): string | undefined => {
+    const artifact = { ...backup.status?.artifact, ...(clusterID && { clusterID }) };
+    const status = { ...backup.status, startTime, site: "new", artifact };
+    const finalAndSafety = [{ ...backup, status } as EtcdBackup];
+    return storedStatus({ ...observedWith({}, {}), finalAndSafety }, backup, false)?.site;
+  };
+  assert.equal(siteAfter(ago(0.5)), "new");
+  assert.equal(siteAfter(ago(2)), "old");
+  assert.equal(siteAfter(ago(0.5), "restored"), "old");
+});
+
 test("a problem of the prediction ends BackupReady, unless the backups have one of their own", () => {
   const readiness = (afterLoss: AfterLoss, backups = [records.done("night", 1, "verified")]) => {
     const plan = planSchedule({

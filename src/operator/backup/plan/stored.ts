@@ -9,11 +9,41 @@ import type { ObservedSchedule } from "../observe/observe.ts";
 import { archiveStatus } from "./archive-status.ts";
 import { suspectPredicate } from "./reverify.ts";
 
+const startOf = ({ status }: EtcdBackup): number => Date.parse(status?.startTime ?? "");
+
 /**
  * The value outlives the EtcdBackups, as the stored files do. After an edit of the destination, it
  * names the old folder until the new one has a state.
  */
 export function storedStatus(
+  observed: ObservedSchedule,
+  newestSuccess: EtcdBackup | undefined,
+  isArchiving: boolean,
+): StoredStatus | undefined {
+  const stored = newestStored(observed, newestSuccess, isArchiving);
+  const site = stored && laterSite(observed, stored, newestSuccess);
+  return site ? { ...stored, site } : stored;
+}
+
+/**
+ * A lookup passes over a safety backup. But it gives a state the last site that its members have
+ * recorded in the folder, also in a safety backup.
+ */
+function laterSite(
+  { schedule, finalAndSafety = [] }: ObservedSchedule,
+  { folder, time = "", lineage }: StoredStatus,
+  newestSuccess: EtcdBackup | undefined,
+): string | undefined {
+  if (folder !== folderName(schedule.spec.destination, clusterPath(schedule))) return undefined;
+  const later = finalAndSafety
+    .filter((it) => it.status?.lineage === lineage && startOf(it) >= Date.parse(time))
+    .sort((a, b) => startOf(a) - startOf(b));
+  // A restore in place keeps the lineage, and changes the cluster ID.
+  const clusterID = (newestSuccess ?? later[0])?.status?.artifact?.clusterID;
+  return later.findLast((it) => it.status?.artifact?.clusterID === clusterID)?.status?.site;
+}
+
+function newestStored(
   observed: ObservedSchedule,
   newestSuccess: EtcdBackup | undefined,
   isArchiving: boolean,
