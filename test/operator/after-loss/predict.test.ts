@@ -179,9 +179,9 @@ const cases: Record<string, readonly [Case, string]> = {
     { spec: from({ location: { ...bucket("p"), key } }) },
     "Newest problem",
   ],
-  "that key after a restore in place, whose safety backup is newer": [
+  "that key after a restore in place, whose safety backup does not count": [
     { spec: from({ location: { ...bucket("p"), key } }), status: { transition: inPlace } },
-    leftover,
+    "Newest problem",
   ],
   "a history": [{ spec: from({ history: "h0" }), schedules: [archiving()] }, leftover],
   "a target": [{ spec: from({ targetTime: ago(9) }), schedules: [archiving()] }, leftover],
@@ -311,6 +311,13 @@ const cases: Record<string, readonly [Case, string]> = {
 
 for (const [name, [given, expected]] of Object.entries(cases))
   test(`${name} gives ${expected}`, () => assert.equal(summary(factsOf(given)), expected));
+
+test("a prediction allows for data in a location of which no schedule reports", () => {
+  const messageOf = (location: NonNullable<RestoreSource["location"]>): string =>
+    predictLoss(factsOf({ spec: from({ location }), schedules: [] })).message;
+  assert.match(messageOf(bucket("p")), /unless an earlier schedule/);
+  assert.match(messageOf({ ...bucket("p"), key }), /at best/);
+});
 
 /** Sets or removes a field, and fills in the default of the CRD. */
 function edit(facts: LossFacts, set: Readonly<Record<string, unknown>>): LossFacts {

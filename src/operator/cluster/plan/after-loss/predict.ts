@@ -16,14 +16,7 @@ import {
   namesUnknownData,
   takenStates,
 } from "./source.ts";
-import {
-  folderOf,
-  hasAllOf,
-  hasBucket,
-  type KnownState,
-  knownStates,
-  precedesRestore,
-} from "./states.ts";
+import { folderOf, hasAllOf, hasBucket, type KnownState, knownStates } from "./states.ts";
 import type { LossFacts, Prediction } from "./types.ts";
 import { secondCluster, unusable } from "./usable.ts";
 
@@ -79,7 +72,7 @@ function ofRestore(
   const [first] = taken;
   const isAhead = first && guarded && readable.indexOf(first) < readable.indexOf(guarded);
   const isBehind = guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded));
-  if (isBehind || (isPinned(restore) && guarded && precedesRestore(facts, guarded)))
+  if (isBehind)
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
   const named = older(
     "LeftoverSource",

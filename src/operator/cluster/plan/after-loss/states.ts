@@ -3,7 +3,6 @@ import { parseArtifactKey } from "../../../../backup/index.ts";
 import {
   dataOriginOf,
   type EtcdBackupSchedule,
-  pastRestore,
   type StoredStatus,
   sideOf,
 } from "../../../types/index.ts";
@@ -73,10 +72,6 @@ function restoredStates({ cluster }: LossFacts): StoredStatus[] {
   const known = { ...(site && { site }), ...(encrypted && { encrypted }) };
   return [{ folder: folderName(location, side), time, ...chosen, ...known }];
 }
-
-/** The safety backup of a restore in place may be newer than such a state, and no schedule reports it. */
-export const precedesRestore = ({ cluster }: LossFacts, state: KnownState): boolean =>
-  timeMs(state) < Date.parse(pastRestore(cluster.status?.transition)?.time ?? "");
 
 /** Whether a cluster that starts with `start` gives up nothing of `newest`. */
 export const hasAllOf = (start: KnownState, newest: KnownState): boolean =>
