@@ -66,6 +66,8 @@ export class Owner implements Place {
   namedSinceMs = new Map<string, number>();
   /** By storage, until when a removed schedule may have stored there. Its archiver stops a little later. */
   readonly removedMs = new Map<string, number>();
+  /** When the schedules last got other keys. */
+  keysChangedMs = 0;
   #storageBySchedule = new Map<string, string>();
   readonly #checks: Checks;
 

@@ -178,6 +178,7 @@ class Plot {
       ? { recipients: [recipientOf(this.#keys)] }
       : { identitySecretRef: { name } };
     return this.#owner.edit("keys", (files) => {
+      this.#owner.keysChangedMs = this.#owner.scene.world.nowMs;
       this.#owner.safe[name] = keysUpTo(this.#keys);
       if (!isPublic) files.secrets[name] = keysUpTo(this.#keys);
       for (const schedule in files.schedules) editSchedule(files, schedule, { encryption });

@@ -16,6 +16,7 @@ const stories = {
   "silent-original": "a copy deletes no backup of an original that has paused for days",
   "old-consent": "a consent that stayed in Git does not act next year",
   "late-lender": "a restore that has begun gets the key of a schedule that comes later",
+  "continued-line": "a site takes an earlier state of a line that it has continued unasked",
   "no-site": "data without a site is restored with a warning",
   "second-loss": "a second loss repeats neither revisions nor an EtcdRestore",
 };

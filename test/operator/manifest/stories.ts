@@ -112,6 +112,22 @@ export const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> 
     }
   },
 
+  async "continued-line"(stage) {
+    const files = firstFiles(fromSchedules, scheduleTo(production, continuous));
+    const owner = await established(stage, files);
+    const first = owner.namespace.serving?.cluster.life;
+    const { history = "" } = owner.namespace.schedules[0]?.status?.archive ?? {};
+    await owner.loseAndOpen({ of: "Kubernetes" });
+    await owner.edit("goes back to the former Kubernetes' data", () => {
+      files.schedules = {};
+      setRestore(files, { source: { location: production, history } });
+    });
+    await owner.lose(namespace);
+    await owner.open();
+    assert.deepEqual(owner.start.waits, []);
+    assert.equal(owner.namespace.serving?.from?.life, first);
+  },
+
   async "no-site"(stage) {
     const owner = stage.newOwner("production", firstFiles(fromSchedules, scheduleTo(production)));
     owner.isImageOld = true;

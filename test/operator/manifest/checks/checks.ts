@@ -7,8 +7,9 @@ import type { Scene } from "../../../sim/backups/scene.ts";
 import type { Choice } from "../advice.ts";
 import { isPinned, secretsIn } from "../files.ts";
 import type { Data } from "../model/members.ts";
-import { newestOf, Storages, type Stored } from "../model/storages.ts";
+import { latestOf, newestOf, Storages, type Stored } from "../model/storages.ts";
 import type { Arrival, Loss, Owner } from "../owner.ts";
+import { excusesOf } from "./excuses.ts";
 import { obstaclesOf } from "./obstacles.ts";
 
 /** What a cluster has begun with, compared with all that its owner has stored. */
@@ -155,25 +156,7 @@ export class Checks {
     const { afterLoss } = cluster?.status ?? {};
     const conditions = schedules.map((it) => conditionOf(it, "BackupReady"));
     const obstacles = obstaclesOf(this, owner, loss);
-    const hasLeftover =
-      isPinned(cluster?.spec.bootstrap?.restore?.source ?? {}) ||
-      obstacles.some((it) => it.name === "another source");
-    // Only a schedule's status knows what a folder has, so the message must allow for other folders.
-    const { location } = cluster?.spec.bootstrap?.restore?.source ?? {};
-    const folder = location && owner.storageAt(location);
-    const isUnreported =
-      folder !== undefined &&
-      Object.values(owner.files.schedules).every(
-        (it) => owner.storageAt(it.destination) !== folder,
-      );
-    const isUnknown =
-      isUnreported &&
-      this.storages.restorable([folder]).length > 0 &&
-      afterLoss?.message.includes("unless an earlier schedule has left a backup");
-    const mayWait = isUnreported && afterLoss?.message.includes("at best");
-    // An archiver does not report whether its image records the site, so the status assumes that.
-    const isCautious =
-      afterLoss?.reason === "DataOfOtherSite" && newestOf(this.named(owner))?.site === undefined;
+    const excuseFor = excusesOf(this, owner, obstacles);
     owner.note(
       `is told ${JSON.stringify(afterLoss)}, with the obstacles [${obstacles.map((it) => it.name)}]`,
     );
@@ -188,18 +171,17 @@ export class Checks {
         world.fail("sound files need no person", `the cluster waits with ${waits}`);
       // No status knows how the files will arrive, or whether its Kubernetes will still be there.
       if (laterWave === "schedules" || obstacles.some((it) => it.kind === "unforeseen")) return;
-      // The status cannot always tell that a key, a target or a former destination happens to have
-      // the newest state, because nothing was written since.
-      const isLucky =
-        outcome === "Newest" &&
-        (isCautious || (hasLeftover && afterLoss?.reason === "LeftoverSource"));
-      const isTrue =
-        outcome === afterLoss?.outcome || isLucky || isUnknown || (mayWait && outcome === "Waits");
-      if (!isTrue)
-        world.fail(
-          "the prediction comes true",
-          `${outcome} [${waits}], after ${JSON.stringify(afterLoss)}`,
-        );
+      if (outcome !== afterLoss?.outcome) {
+        const excuse = outcome && excuseFor(afterLoss, outcome);
+        if (excuse) world.count(`excuse: ${excuse}`);
+        else
+          world.fail(
+            "the prediction comes true",
+            `${outcome} [${waits}], after ${JSON.stringify(afterLoss)}`,
+          );
+        // A status that has seen no obstacle has had nothing to warn of.
+        if (afterLoss?.outcome === "Newest") return;
+      }
       const mendable = obstacles.find((it) => it.kind === "mendable");
       const isOnlyMendable = obstacles.every((it) => it.kind === "mendable");
       if (
@@ -215,8 +197,10 @@ export class Checks {
   #outcomeOf(owner: Owner, from: State | undefined, among: readonly Stored[]): Outcome {
     if (from === undefined) return "Empty";
     if (this.ownerOf(from.life) !== owner) return "Foreign";
-    const newest = newestOf(among.filter((it) => this.ownerOf(it.state.life) === owner))?.state;
-    return newest === undefined || newest.hash === from.hash ? "Newest" : "Older";
+    const own = among.filter((it) => this.ownerOf(it.state.life) === owner);
+    // A user may name a safety backup that is later than the newest state.
+    const isNewest = [newestOf(own), latestOf(own)].some((it) => it?.state.hash === from.hash);
+    return own.length === 0 || isNewest ? "Newest" : "Older";
   }
 
   /** Why the cluster may begin with this state. */
@@ -245,7 +229,8 @@ export class Checks {
         return "another site's, by consent";
       const { life } = source.state;
       const hasEnded = life.endMs <= this.scene.world.nowMs;
-      // This site has taken that line over before, and its user was asked then.
+      // This site has taken that line over, and its user was asked or warned then. The line's earlier
+      // states are now its own past, as after a rotated CA.
       const isContinued = this.storages.present.some(
         (it) =>
           it.storage === source.storage &&
@@ -266,9 +251,7 @@ export class Checks {
   #deleted(backup: Stored, by: Program): void {
     const { world } = this.scene;
     const { life, revision } = backup.state;
-    const deleter = this.scene.lives.findLast((it) =>
-      by.command.args.includes(`--endpoints=${it.endpoints}`),
-    ) as Life;
+    const deleter = this.storages.lifeOf(by);
     const fail = (why: string): void =>
       world.fail(
         "no needed backup is deleted",

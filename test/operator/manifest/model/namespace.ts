@@ -32,6 +32,10 @@ export interface Place {
 const tickMs = 1000;
 const passesMax = 200;
 
+/** The name of a safety backup ends in the first five digits of a UID, and a lookup knows it by them. */
+const uidOf = (number: number): string =>
+  `${number.toString(16).padStart(5, "0")}000-0000-4000-8000-000000000000`;
+
 export class Namespace {
   readonly place: Place;
   readonly clock: Clock;
@@ -62,7 +66,7 @@ export class Namespace {
       soon: (then) => void world.after(0, this.#actor, then),
     };
     this.activeMs = world.nowMs;
-    this.api = new Api(this.clock, () => `uid-${scene.unique()}`);
+    this.api = new Api(this.clock, () => uidOf(scene.unique()));
     this.members = new Members(scene);
     this.#operator = new Operator(this);
     this.clock.after(0, () => void this.#tick());

@@ -22,6 +22,15 @@ export interface Stored {
   readonly storedMs: number;
   /** Whether it is the backup of an EtcdBackup, whose report the operator reads. */
   readonly isReported: boolean;
+  /** Whether an EtcdRestore took it of the data that it was about to replace. */
+  readonly isSafety: boolean;
+}
+
+/** An archiver has stored a segment. That shows a live cluster, even if the segment has no write. */
+export interface SegmentWrite {
+  readonly storage: string;
+  readonly writer: Life;
+  readonly storedMs: number;
 }
 
 /** `disk` tells apart the volumes of one name. */
@@ -37,6 +46,7 @@ export function uriOfFlags(options: DestinationOptions): string {
 export class Storages {
   /** What is there now, in the order of its writing. */
   present: Stored[] = [];
+  readonly segmentWrites: SegmentWrite[] = [];
   onDeletion: (backup: Stored, by: Program) => void = () => {};
   readonly #scene: Scene;
   readonly #all = new Map<string, Storage>();
@@ -70,8 +80,16 @@ export class Storages {
     );
   }
 
+  /** The life that a backup's Job or an archiver works for. */
+  lifeOf({ command }: Program): Life {
+    return this.#scene.lives.findLast((it) =>
+      command.args.includes(`--endpoints=${it.endpoints}`),
+    ) as Life;
+  }
+
   #stored(storage: string, key: string, bytes: Uint8Array, by: Program): void {
     const { world, lives, ledger } = this.#scene;
+    const storedMs = world.nowMs;
     const add = (kind: Stored["kind"], key: string, state: State | undefined): void => {
       if (state === undefined) return;
       // An archiver also merges the segments of the histories before its own.
@@ -80,11 +98,13 @@ export class Storages {
       );
       const site = merged ? merged.site : by.command.env?.["BACKUP_SITE"];
       const isReported = kind === "backup" && by.command.name !== "base";
-      this.present.push({ kind, storage, key, state, site, storedMs: world.nowMs, isReported });
+      const isSafety = by.command.args.some((it) => /^--backup=.*-safety-/.test(it));
+      this.present.push({ kind, storage, key, state, site, storedMs, isReported, isSafety });
     };
     const image = parseArtifactKey(key) && imageIn(bytes);
     const segment = parseSegment({ key, sizeBytes: 0, modifiedMs: 0 });
     if (segment) {
+      this.segmentWrites.push({ storage, writer: this.lifeOf(by), storedMs });
       add("segment", key, ledger.writes.get(writesIn(bytes).at(-1) ?? 0));
     } else if (image) {
       const state = (lives[image.life] as Life).at(image.revision) as State;
@@ -107,7 +127,17 @@ export class Storages {
 }
 
 /** The last state of the life that began last. */
-export const newestOf = (objects: readonly Stored[]): Stored | undefined =>
+export const latestOf = (objects: readonly Stored[]): Stored | undefined =>
   objects
     .toSorted((a, b) => a.state.life.id - b.state.life.id || a.state.revision - b.state.revision)
     .at(-1);
+
+/** The user did not want the data of a safety backup, so that counts only if its storage has no related state. */
+export function newestOf(objects: readonly Stored[]): Stored | undefined {
+  const isPassedOver = ({ isSafety, storage, state }: Stored): boolean =>
+    isSafety &&
+    objects.some(
+      (it) => !it.isSafety && it.storage === storage && it.state.life.isRelatedTo(state.life),
+    );
+  return latestOf(objects.filter((it) => !isPassedOver(it)));
+}
