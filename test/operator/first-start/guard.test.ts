@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOptions } from "../../../rigs/storage/backup-options.ts";
 import type { JobReport } from "../../../src/backup/index.ts";
-import { conditionOf } from "../../../src/operator/types/index.ts";
+import { conditionOf, type EtcdBackupSchedule } from "../../../src/operator/types/index.ts";
 import { failure } from "../backup/records.ts";
 import { defaultImage, reconcile } from "../story.ts";
 import { argsOf, at, containerOf, headOf, Site, stored } from "./site.ts";
@@ -33,7 +33,7 @@ for (const [name, [restore, chosen]] of Object.entries(leftovers)) {
     const problems = world.cluster.status?.problems?.map((it) => it.severity);
     assert.deepEqual(problems, ["Error"]);
     assert.equal(await world.paste(/ patch /), "x 9");
-    assert.deepEqual([world.surveys.observe(0), world.cluster.status?.guard], [[], undefined]);
+    assert.deepEqual(world.surveys.observe(0), []);
   });
 
   test(`with ${name}, the consent lets the cluster go on, and is not asked again`, async () => {
@@ -437,4 +437,18 @@ test("a source that lacks its key offers the newest state, which a schedule can 
     assert.equal(await world.outcome(), "RestoreSourceMissing");
     assert.equal(await world.paste(/ patch /), "x 9");
   }
+});
+
+test("the prediction knows a folder's data from the guard, until a schedule has stored there", async () => {
+  const world = new Site(startEmpty, { old: [old], new: [newest] }).scheduled("old");
+  assert.equal(await world.scheduled("new").outcome(), "x 9");
+  const [suspended, moved] = world.schedules as [EtcdBackupSchedule, EtcdBackupSchedule];
+  // The survey of a later folder must not displace the earlier results.
+  world.schedules = [suspended, { ...moved, spec: { ...moved.spec, destination: at("empty") } }];
+  await world.outcome();
+  const { outcome, folder = "" } = world.cluster.status?.afterLoss ?? {};
+  assert.deepEqual([outcome, folder], ["Newest", "s3://b/old/ns/a"]);
+  world.schedules = [{ ...suspended, status: { stored: { folder } } }];
+  await world.outcome();
+  assert.equal(world.cluster.status?.guard, undefined);
 });

@@ -32,7 +32,7 @@ export function knownStates(facts: LossFacts): KnownState[] {
   const stored = facts.schedules.flatMap((schedule): KnownState[] =>
     schedule.status?.stored ? [{ ...schedule.status.stored, schedule }] : [],
   );
-  const seen = [...surveyedStates(facts), ...restoredStates(facts)]
+  const seen = seenStates(facts)
     .filter(({ folder }) => !stored.some((it) => it.folder === folder))
     .map((state) => {
       const schedule = facts.schedules.find((it) => folderOf(facts, it) === state.folder);
@@ -43,7 +43,18 @@ export function knownStates(facts: LossFacts): KnownState[] {
     .sort((a, b) => timeMs(b) - timeMs(a));
 }
 
-/** Earlier data that was found in a folder which the cluster got after its start. */
+/** One state of each folder that a survey or a restore has read. A survey does not say whether a log is encrypted. */
+function seenStates(facts: LossFacts): StoredStatus[] {
+  const surveyed = surveyedStates(facts);
+  const [restored] = restoredStates(facts);
+  if (restored === undefined) return surveyed;
+  if (!surveyed.some((it) => it.folder === restored.folder)) return [...surveyed, restored];
+  return surveyed.map((it) =>
+    restored.encrypted && hasAllOf(restored, it) ? { ...it, encrypted: true } : it,
+  );
+}
+
+/** What the guard has found at the start, or in a folder that the cluster got later. */
 const surveyedStates = ({ cluster }: LossFacts): StoredStatus[] =>
   (cluster.status?.guard?.surveys ?? []).flatMap(({ uri: folder, heads = [] }) =>
     heads.slice(0, 1).map(({ time, revision, lineage, key, history, site, isUnverified }) => ({
@@ -53,12 +64,13 @@ const surveyedStates = ({ cluster }: LossFacts): StoredStatus[] =>
       lineage,
       ...(history ? { history } : key && { key }),
       ...(site && { site }),
+      ...(key && parseArtifactKey(key)?.isEncrypted && { encrypted: true }),
       ...(isUnverified && { problem: "Unverified" as const }),
       ...(heads.length > 1 && { problem: "Ambiguous" as const }),
     })),
   );
 
-/** Until a schedule has stored there, only the restore shows that its folder has a state. */
+/** A restore shows that its folder has a state. */
 function restoredStates({ cluster }: LossFacts): StoredStatus[] {
   const { transition, clusterToken } = cluster.status ?? {};
   const { location, history } = transition?.restore?.source ?? {};

@@ -138,7 +138,7 @@ function ofOtherSite(
   return waits(
     "DataOfOtherSite",
     "the newest state seems to be from another Kubernetes",
-    "The API server's CA has changed since that state was stored",
+    "That state was stored elsewhere, or before the API server's CA changed",
     advise`To mend that, ${backUpNow(schedule)}`,
   );
 }

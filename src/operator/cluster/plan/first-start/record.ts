@@ -8,6 +8,7 @@ import {
   type EtcdClusterStatus,
   type FirstStart,
   pastRestore,
+  type Survey,
 } from "../../../types/index.ts";
 import {
   type Folder,
@@ -69,9 +70,23 @@ export function firstStartStatus(
   plan: Plan,
 ): Pick<EtcdClusterStatus, "firstStart" | "guard"> {
   const firstStart = plan.firstStart ?? firstStartOf(facts);
-  const { guard } = facts.status;
-  const isNeeded = facts.life.kind !== "Formed" || foldersToSurvey(facts).length > 0;
-  return { ...(firstStart && { firstStart }), ...(guard && isNeeded && { guard }) };
+  const isSurveying = facts.life.kind !== "Formed" || foldersToSurvey(facts).length > 0;
+  const surveys = surveysOfIdleFolders(facts);
+  const guard = isSurveying ? facts.status.guard : surveys.length > 0 && { surveys };
+  return { ...(firstStart && { firstStart }), ...(guard && { guard }) };
+}
+
+/**
+ * The surveys that have found data where a schedule has not stored since, as while it is suspended.
+ * Nothing else tells status.afterLoss of that data.
+ */
+export function surveysOfIdleFolders(facts: Facts): Survey[] {
+  const schedules = schedulesOf(facts);
+  const idle = scheduleFolders(facts.cluster, schedules)
+    .map(({ uri }) => uri)
+    .filter((uri) => !schedules.some((it) => it.status?.stored?.folder === uri));
+  const { surveys = [] } = facts.status.guard ?? {};
+  return surveys.filter(({ uri, heads = [] }) => heads.length > 0 && idle.includes(uri));
 }
 
 /**

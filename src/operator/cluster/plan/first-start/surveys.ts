@@ -11,7 +11,7 @@ import type { ObservedStandaloneJob } from "../../observe/types.ts";
 import { type Facts, msSince, stepPlan } from "../facts/facts.ts";
 import { currentJob, deleteJobStep, hasEnded, jobDigest } from "../job.ts";
 import type { Plan } from "../types.ts";
-import { foldersToSurvey, isBeforeStart } from "./record.ts";
+import { foldersToSurvey, isBeforeStart, surveysOfIdleFolders } from "./record.ts";
 
 const reason = "SearchingStorage";
 
@@ -122,9 +122,11 @@ function record(facts: Facts, folder: Folder, job: ObservedStandaloneJob): Plan 
     ...(heads && { heads }),
     ...(problem && { problem }),
   };
-  const surveys = foldersToSurvey(facts).flatMap((other) =>
+  const open = foldersToSurvey(facts).flatMap((other) =>
     other.uri === folder.uri ? survey : (lastSurvey(facts, other) ?? []),
   );
+  const kept = surveysOfIdleFolders(facts).filter(({ uri }) => !open.some((it) => it.uri === uri));
+  const surveys = [...open, ...kept];
   const set = { guard: { ...facts.status.guard, surveys } };
   return stepPlan({ kind: "latch", set }, reason, `searched ${folder.uri}: ${cause}`);
 }
