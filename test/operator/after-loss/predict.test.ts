@@ -217,6 +217,10 @@ const cases: Record<string, readonly [Case, string]> = {
     { spec: from({ location: { ...bucket("p"), key: "shop/demo/older" } }), schedules: [moved] },
     "Older LeftoverSource problem",
   ],
+  "a target in a former destination, beside an older backup": [
+    { spec: from({ location: bucket("p"), targetRevision: 6 }), schedules: [moved, second(9)] },
+    "Older LeftoverSource problem",
+  ],
   "one state, once with a key and once without": [
     { schedules: [nightly({ encryption: { recipients: ["age1old"] } }, sealed), second(5)] },
     "Newest",
@@ -350,6 +354,7 @@ test("each advised edit ends its problem", () => {
       ["a migration's key before the first backup", "Waits NothingStored"],
       ["a new destination, and the old location", "Waits NewDestination"],
       ["an older key in a former destination", "Waits NewDestination"],
+      ["a target in a former destination, beside an older backup", "Older NewDestination"],
     ],
   );
 });

@@ -14,6 +14,7 @@ import {
   isPinned,
   namesNothing,
   namesUnknownData,
+  reads,
   takenStates,
 } from "./source.ts";
 import { folderOf, hasAllOf, hasBucket, type KnownState, knownStates } from "./states.ts";
@@ -70,7 +71,9 @@ function ofRestore(
     facts.schedules.some((it) => folderOf(facts, it) === folder),
   );
   const [first] = taken;
-  const isAhead = first && guarded && readable.indexOf(first) < readable.indexOf(guarded);
+  // A key or a target in a former destination may name a state that the guard's folders lack.
+  const best = first ?? readable.find((it) => reads(facts, restore, it.folder, it.schedule));
+  const isAhead = best && guarded && readable.indexOf(best) < readable.indexOf(guarded);
   const isBehind = guarded !== undefined && !isAhead && !(first && hasAllOf(first, guarded));
   if (isBehind)
     return waits("LeftoverSource", "bootstrap.restore.source misses the newest stored state");
