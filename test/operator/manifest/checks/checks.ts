@@ -7,7 +7,7 @@ import type { Scene } from "../../../sim/backups/scene.ts";
 import type { Choice } from "../advice.ts";
 import { isPinned, secretsIn } from "../files.ts";
 import type { Data } from "../model/members.ts";
-import { latestOf, newestOf, Storages, type Stored } from "../model/storages.ts";
+import { byAge, newestOf, Storages, type Stored } from "../model/storages.ts";
 import type { Arrival, Loss, Owner } from "../owner.ts";
 import { excusesOf } from "./excuses.ts";
 import { obstaclesOf } from "./obstacles.ts";
@@ -197,10 +197,10 @@ export class Checks {
   #outcomeOf(owner: Owner, from: State | undefined, among: readonly Stored[]): Outcome {
     if (from === undefined) return "Empty";
     if (this.ownerOf(from.life) !== owner) return "Foreign";
-    const own = among.filter((it) => this.ownerOf(it.state.life) === owner);
-    // A user may name a safety backup that is later than the newest state.
-    const isNewest = [newestOf(own), latestOf(own)].some((it) => it?.state.hash === from.hash);
-    return own.length === 0 || isNewest ? "Newest" : "Older";
+    const newest = newestOf(among.filter((it) => this.ownerOf(it.state.life) === owner))?.state;
+    if (newest === undefined || newest.hash === from.hash) return "Newest";
+    // A source may name a later state: a safety backup, or one outside these storages.
+    return from.life.isRelatedTo(newest.life) && byAge(from, newest) > 0 ? "Newest" : "Older";
   }
 
   /** Why the cluster may begin with this state. */

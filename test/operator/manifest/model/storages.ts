@@ -126,11 +126,9 @@ export class Storages {
   }
 }
 
-/** The last state of the life that began last. */
-export const latestOf = (objects: readonly Stored[]): Stored | undefined =>
-  objects
-    .toSorted((a, b) => a.state.life.id - b.state.life.id || a.state.revision - b.state.revision)
-    .at(-1);
+/** The last state of the life that began last comes last. */
+export const byAge = (a: State, b: State): number =>
+  a.life.id - b.life.id || a.revision - b.revision;
 
 /** The user did not want the data of a safety backup, so that counts only if its storage has no related state. */
 export function newestOf(objects: readonly Stored[]): Stored | undefined {
@@ -139,5 +137,8 @@ export function newestOf(objects: readonly Stored[]): Stored | undefined {
     objects.some(
       (it) => !it.isSafety && it.storage === storage && it.state.life.isRelatedTo(state.life),
     );
-  return latestOf(objects.filter((it) => !isPassedOver(it)));
+  return objects
+    .filter((it) => !isPassedOver(it))
+    .sort((a, b) => byAge(a.state, b.state))
+    .at(-1);
 }
