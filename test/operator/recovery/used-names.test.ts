@@ -11,6 +11,7 @@ import {
   clusterRecordOf,
   readClusterRecord,
 } from "../../../src/operator/cluster/objects/index.ts";
+import { nextRequest } from "../../../src/operator/cluster/observe/recovery/requests.ts";
 import {
   apiVersion,
   type EtcdCluster,
@@ -125,6 +126,31 @@ test("a cluster that began empty inherits the names with a restore in place", ()
   run(world);
   restoreInPlace(world, "rescue", { ...backUp(clusterOf(restoredOnce().world)), lineage: "lost" });
   assert.equal(outcome(clusterOf(world), "monday"), "Completed");
+});
+
+test("a request that is past its pre-flight ends when another brings data that has used its name", () => {
+  const world = new World("a", spec);
+  run(world);
+  const empty = clusterOf(world);
+  const source = sourceOf("monday");
+  const restore: EtcdRestore = {
+    apiVersion,
+    kind: "EtcdRestore",
+    metadata: { name: "monday", namespace: "ns", uid: "again", creationTimestamp: now },
+    spec: { mode: "InPlace", clusterRef: { name: "a" }, source },
+    status: {
+      phase: "Restoring",
+      targetUID: empty.metadata.uid ?? "",
+      source: { location: { key: "", ...source.location }, uri: "pvc://backups/1" },
+    },
+  };
+  const fateOn = (cluster: EtcdCluster): unknown[] => [
+    planRestore({ restore, cluster, now }).status.phase,
+    nextRequest(cluster, [restore])?.request,
+  ];
+  assert.deepEqual(fateOn(empty), ["Restoring", "ns/monday/again"]);
+  restoreInPlace(world, "rescue", { ...backUp(clusterOf(restoredOnce().world)), lineage: "lost" });
+  assert.deepEqual(fateOn(clusterOf(world)), ["Rejected", undefined]);
 });
 
 test("data from before the restore, and a copy of another name, leave the name free", () => {

@@ -8,7 +8,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { storageUri } from "../../cluster/objects/index.ts";
+import { inheritedUse, storageUri } from "../../cluster/objects/index.ts";
 import { requestOf } from "../../cluster/observe/index.ts";
 import { copiedStatus } from "../../record.ts";
 import {
@@ -37,7 +37,7 @@ import type { ObservedRestore } from "../observe.ts";
 import { awaitRetention, conflictMessage, preFlight } from "./pre-flight.ts";
 import { safetyBackup, unfinishedSafety } from "./safety-backup.ts";
 import { inPhase, isOver, lookUpWarning, statusFromTransition, withOutcome } from "./status.ts";
-import { end, type RestorePlan, soonMs, uidOf, withClusterProblem } from "./types.ts";
+import { end, type RestorePlan, soonMs, uidOf, unchanged, withClusterProblem } from "./types.ts";
 
 export function planRestore(observed: ObservedRestore): RestorePlan {
   const plan = decide(observed);
@@ -151,6 +151,15 @@ function inPlace(observed: ObservedRestore): RestorePlan {
   if (newClusterToken !== undefined) return endOverwritten(observed, cluster, newClusterToken);
   const other = conflictMessage(observed, cluster);
   if (other !== undefined) return end(observed, "Rejected", other);
+  if (inheritedUse(cluster, restore) !== undefined) {
+    return end(
+      observed,
+      "Rejected",
+      "another restore has meanwhile brought data that has had an EtcdRestore of this name",
+      unchanged,
+      advise`If the restore is still needed, give the request another name`,
+    );
+  }
   if (phase === "Restoring") {
     const message = withClusterProblem("asked the cluster to restore", cluster);
     return { status: inPhase(restore, "Restoring", message, now), requeueMs: soonMs };

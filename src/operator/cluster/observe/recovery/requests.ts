@@ -17,7 +17,7 @@ import {
   restoredBy,
   targetOf,
 } from "../../../types/index.ts";
-import { bootstrapRequest, canonical } from "../../objects/index.ts";
+import { bootstrapRequest, canonical, inheritedUse } from "../../objects/index.ts";
 import type { ObserveContext } from "../context.ts";
 import type { Observed, RestoreRequest } from "../types.ts";
 import { type Resolution, resolveSource } from "./source.ts";
@@ -169,7 +169,9 @@ export function nextRequest(
       (restore) =>
         restore.status?.phase === "Restoring" && restore.metadata.deletionTimestamp === undefined,
     )
-    .filter((restore) => restore.spec.cancel !== true)
+    .filter(
+      (restore) => restore.spec.cancel !== true && inheritedUse(cluster, restore) === undefined,
+    )
     .sort((a, b) => (ageKey(a) < ageKey(b) ? -1 : 1));
   const source = next?.status?.source;
   if (next === undefined || source === undefined) return undefined;
