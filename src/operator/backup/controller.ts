@@ -145,25 +145,26 @@ export class BackupScheduleController implements KindController<EtcdBackupSchedu
   /**
    * A restore concerns every schedule in its namespace, because it may use any schedule's backup.
    */
-  concerns(object: KubeObject): readonly (string | undefined)[] {
+  concerns(object: KubeObject, before?: KubeObject): readonly (string | undefined)[] {
     if (object.kind === resources.etcdRestores.kind) {
       const within = `${object.metadata.namespace}/`;
       const all = [...this.#clusters.keys()].filter((key) => key.startsWith(within));
       return all.map((key) => key.slice(within.length));
     }
     if (object.kind === resources.etcdClusters.kind)
-      return this.#schedulesToWake(object as EtcdCluster);
+      return this.#schedulesToWake(object as EtcdCluster, before as EtcdCluster | undefined);
     if (object.kind === "Pod" && labelOf(object, labelComponent) !== componentArchiver) return [];
     return [labelOf(object, labelSchedule)];
   }
 
   /**
-   * The schedules of a cluster that may need an extra backup now. Other changes can wait for the
-   * next reconcile.
+   * The schedules of a cluster that may need an extra backup now, or whose BackupReady must follow
+   * the cluster's prediction. Other changes can wait for the next reconcile.
    */
-  #schedulesToWake({ metadata, spec, status }: EtcdCluster): string[] {
+  #schedulesToWake({ metadata, spec, status }: EtcdCluster, before?: EtcdCluster): string[] {
     const usesHibernation = (spec.hibernation ?? status?.hibernation) !== undefined;
-    if (!usesHibernation && status?.transition?.phase !== "Growing") return [];
+    const hasOtherProblem = status?.afterLoss?.problem !== before?.status?.afterLoss?.problem;
+    if (!usesHibernation && !hasOtherProblem && status?.transition?.phase !== "Growing") return [];
     const within = `${metadata.namespace}/`;
     return [...this.#clusters]
       .filter(([key, cluster]) => key.startsWith(within) && cluster === metadata.name)

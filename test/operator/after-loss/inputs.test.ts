@@ -4,10 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import type { JobReport } from "../../../src/backup/index.ts";
+import { BackupScheduleController } from "../../../src/operator/backup/controller.ts";
 import { buildCronJob } from "../../../src/operator/backup/objects/cron-job.ts";
 import type { ObservedSchedule } from "../../../src/operator/backup/observe/observe.ts";
 import { storedStatus } from "../../../src/operator/backup/plan/stored.ts";
 import { NamedSecretReader } from "../../../src/operator/cluster/observe/index.ts";
+import { createMetrics } from "../../../src/operator/metrics.ts";
 import { KubeError } from "../../../src/operator/runtime/index.ts";
 import {
   type AfterLoss,
@@ -118,6 +120,29 @@ test("a problem of the prediction ends BackupReady, unless the backups have one 
   assert.equal(readiness(waits), "True UpToDate");
   assert.equal(readiness({ ...waits, problem: "a key is left" }), "False WouldNotRecover");
   assert.equal(readiness({ ...waits, problem: "a key is left" }, []), "False NeverBackedUp");
+});
+
+test("a change of the prediction's problem wakes the cluster's schedules", async () => {
+  const api = {
+    get: () => Promise.reject(new KubeError(404, "", "no")),
+    list: () => Promise.resolve({ items: [] }),
+  };
+  const clock = { wallMs: () => records.nowMs, nowMs: () => 0 };
+  const metrics = createMetrics(
+    () => 0,
+    () => new Map(),
+    () => 0,
+  );
+  const platform = { podIds: () => undefined };
+  const controller = new BackupScheduleController({ api, clock, metrics, platform } as never);
+  // The controller learns of a schedule before it writes, and this API server takes no write.
+  const { signal } = new AbortController();
+  await assert.rejects(controller.reconcile(schedule(), {} as never, signal));
+  const sound = cluster({ afterLoss: { outcome: "Newest", message: "" } });
+  const unsound = cluster({ afterLoss: { outcome: "Waits", message: "", problem: "a key" } });
+  assert.deepEqual(controller.concerns(unsound, sound), ["nightly"]);
+  assert.deepEqual(controller.concerns(sound, unsound), ["nightly"]);
+  assert.deepEqual(controller.concerns(unsound, unsound), []);
 });
 
 test("the named Secrets are read once in five minutes, and only their public keys are kept", async () => {
