@@ -53,9 +53,14 @@ test("renewals are encoded as the generated codec does, those of no lease too", 
   }
 });
 
-test("a large event is sent without a copy", () => {
-  const events = [Buffer.alloc(10), Buffer.alloc(100_000), Buffer.alloc(10)];
-  const record = { ...rpcpb.newWatchResponse(), revision: 1, events };
-  const parts = [new BulkResponses().watchEvents(rpcpb.newResponseHeader(), record)].flat();
-  assert.deepEqual([parts.length, parts[1] === events[1]], [3, true]);
+test("watchers share the bytes of their events", () => {
+  const partsOf = (watchId: number, events: Uint8Array[]): Uint8Array[] => {
+    const record = { ...rpcpb.newWatchResponse(), watchId, revision: 1, events };
+    return [new BulkResponses().watchEvents(headerAt(1), record)].flat().slice(1);
+  };
+  const [small, large, other] = [Buffer.alloc(10), Buffer.alloc(100_000), Buffer.alloc(10, 1)];
+  const first = partsOf(1, [small, large, small]);
+  assert.equal(first[1], large);
+  assert(partsOf(2, [small, large, small]).every((part, i) => part === first[i]));
+  assert.equal(partsOf(3, [small, large, other]).at(-1)?.at(-1), 1);
 });

@@ -13,6 +13,14 @@ const ttlTag = 0x18;
 /** WatchResponse: watch_id and events. */
 const watchIdTag = 0x10;
 const eventTag = 0x5a;
+/** Fewer bytes of events are copied for each watcher, because a socket's write would copy them anyway. */
+const sharedBytesMin = 4 * 1024;
+
+/** The last encoding that began with an event. It lasts while a queue has that event. */
+const encodings = new WeakMap<
+  Uint8Array,
+  { readonly events: readonly Uint8Array[]; readonly parts: readonly Uint8Array[] }
+>();
 
 /**
  * Encodes frequent responses and caches the last encoded header. With its 64-bit ids, a header
@@ -23,37 +31,26 @@ export class BulkResponses {
   #term = -1;
   #field: Uint8Array = new Uint8Array(0);
 
-  /**
-   * Encodes a WatchResponse that has only events. The bytes equal those of `rpcpb`. Large events are
-   * not copied, so all watchers share them.
-   */
+  /** Encodes a WatchResponse that has only events. The bytes equal those of `rpcpb`. */
   watchEvents(header: rpcpb.ResponseHeader, record: WatchRecord): MessageBytes {
     const { watchId, events } = record;
     const field = this.#fieldOf(header);
-    let size = field.length + (watchId === 0 ? 0 : 1 + sizeCounter(watchId));
-    for (const { length } of events) {
-      size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
-    }
-    const w = new Writer(size);
+    let eventBytes = 0;
+    for (const { length } of events) eventBytes += 1 + sizeU32(length) + length;
+    const isShared = eventBytes >= sharedBytesMin;
+    const headBytes = field.length + (watchId === 0 ? 0 : 1 + sizeCounter(watchId));
+    const w = new Writer(headBytes + (isShared ? 0 : eventBytes));
     put(w, field);
     if (watchId !== 0) {
       w.u32(watchIdTag);
       w.counter(watchId);
     }
-    let parts: Uint8Array[] | undefined;
-    let from = 0;
+    if (isShared) return [w.bytes, ...sharedParts(events)];
     for (const event of events) {
       w.u32(eventTag);
-      if (event.length < referenceBytes) w.blob(event);
-      else {
-        w.u32(event.length);
-        parts ??= [];
-        parts.push(w.bytes.subarray(from, w.pos), event);
-        from = w.pos;
-      }
+      w.blob(event);
     }
-    if (parts !== undefined && from < size) parts.push(w.bytes.subarray(from));
-    return parts ?? w.bytes;
+    return w.bytes;
   }
 
   /** A LeaseKeepAliveResponse, as `rpcpb` encodes it. */
@@ -84,6 +81,30 @@ export class BulkResponses {
     this.#term = raftTerm;
     return this.#field;
   }
+}
+
+/** The field `events`, encoded once for all watchers that get the same ones. Large events are not copied at all. */
+function sharedParts(events: readonly Uint8Array[]): readonly Uint8Array[] {
+  const known = encodings.get(events[0]!);
+  const isSame = known?.events.length === events.length;
+  if (isSame && events.every((event, i) => event === known.events[i])) return known.parts;
+  let size = 0;
+  for (const { length } of events) size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
+  const w = new Writer(size);
+  const parts: Uint8Array[] = [];
+  let from = 0;
+  for (const event of events) {
+    w.u32(eventTag);
+    if (event.length < referenceBytes) w.blob(event);
+    else {
+      w.u32(event.length);
+      parts.push(w.bytes.subarray(from, w.pos), event);
+      from = w.pos;
+    }
+  }
+  if (from < size) parts.push(w.bytes.subarray(from));
+  encodings.set(events[0]!, { events, parts });
+  return parts;
 }
 
 /** Copies in a loop, which is faster than `set` for so few bytes. */
