@@ -63,7 +63,7 @@ async function startProxy(
   stack: AsyncDisposableStack,
 ): Promise<Front> {
   const [port] = await freePorts(1);
-  const [file = "", ...words] = command.filter((word) => word !== "server");
+  const [file = "", ...words] = command;
   const flags = [
     `--endpoints=${upstream}`,
     `--listen-addr=127.0.0.1:${port}`,
