@@ -1,4 +1,4 @@
-// Reads that wait for room: what passes them, what ends them, and what they see when it is their turn.
+// Reads and watches that wait for room: what passes them, what ends them, and what they see when it is their turn.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,6 +13,7 @@ import { SortTarget } from "../../src/core/mvcc/index.ts";
 import { createClock, createRandom } from "../../src/io/index.ts";
 import { rpcpb } from "../../src/proto/index.ts";
 import { type RpcLimits, RpcServer, Status } from "../../src/rpc/index.ts";
+import { MessageReader } from "../../src/rpc/message-reader.ts";
 import { Passwords } from "../../src/server/index.ts";
 import { grpcMessage } from "../rpc/fixture.ts";
 import { memberOptions, put, silent, startMember, tempDir } from "../server/rig.ts";
@@ -274,5 +275,64 @@ test("unread watches take room from the lists of all, so that no reader is close
   }
   const calls = [dial(), dial(), dial()].flatMap((session) => lists(session, 2));
   assert.deepEqual(await keysOf(calls), new Array(6).fill(keys));
+  assert.deepEqual(warnings, []);
+});
+
+/** Opens a watch on "w/", and takes no event before `read`. */
+async function watchUnread(session: ClientHttp2Session, more = {}) {
+  const range = { key: Buffer.from("w/"), rangeEnd: Buffer.from("w0"), ...more };
+  const createRequest = rpcpb.newWatchCreateRequest(range);
+  const { stream } = ask(session, methods.watch, rpcpb.newWatchRequest({ createRequest }));
+  await until("the watch", () => stream.readableLength > 0);
+  /** Resolves with the revisions of `count` events. */
+  return async function read(count: number): Promise<number[]> {
+    const reader = new MessageReader(2 ** 30, undefined);
+    const revisions: number[] = [];
+    for await (const chunk of stream) {
+      for (let at = 0; at < chunk.length;) {
+        at = reader.read(chunk, at, chunk.length);
+        const events = reader.message ? methods.watch.decode(reader.message).events : [];
+        for (const { kv } of events) revisions.push(kv!.modRevision);
+      }
+      if (revisions.length >= count) break;
+    }
+    return revisions;
+  };
+}
+
+test("one large event reaches more watchers than the room holds, and none is closed", async (t) => {
+  const { member, rpc, dial, warnings, emptied } = await start(t, { serverQueueBytes: 8 * MiB });
+  const watchers = await Promise.all(Array.from({ length: 30 }, () => watchUnread(dial())));
+  await put(member, "w/large", "x".repeat(MiB));
+  await until("most to wait", () => rpc.room.waitingBytes > 20 * 1024);
+  const got = await Promise.all(watchers.map((read) => read(1)));
+  assert.deepEqual(got, new Array(30).fill([member.kv.revision]));
+  assert.deepEqual(warnings, []);
+  await emptied();
+});
+
+test("a watch whose queue is dropped behind a long response goes on when it is read", async (t) => {
+  const { member, rpc, dial } = await start(t, { serverQueueBytes: 128 * MiB });
+  const names = Array.from({ length: 4000 }, (_, i) => `w/${i}`);
+  await Promise.all(names.map((name) => put(member, name, "v".repeat(600))));
+  const session = dial();
+  const read = await watchUnread(session, { prevKv: true, fragment: true });
+  const all = rpcpb.newDeleteRangeRequest({ key: Buffer.from("w/"), rangeEnd: Buffer.from("w0") });
+  await ask(dial(), methods.deleteRange, all).read();
+  const { watches } = member.kv;
+  await until("a full stream", () => rpc.stats().queuedBytes > MiB && watches.unsyncedCount === 0);
+  await put(member, "w/late", "v");
+  const late = member.kv.revision;
+  while (watches.unsyncedCount === 0) await put(member, "other", "x".repeat(MiB));
+  assert.equal((await read(names.length + 1)).at(-1), late);
+});
+
+test("a list does not wait for an unread watch of its own connection", async (t) => {
+  const { member, rpc, dial, warnings } = await start(t, { serverQueueBytes: 7 * MiB });
+  const session = dial();
+  await watchUnread(session);
+  await put(member, "w/large", "x".repeat(MiB));
+  await until("the event", () => rpc.room.bytes.main > MiB);
+  assert.deepEqual(await keysOf(lists(session, 1)), [keys]);
   assert.deepEqual(warnings, []);
 });

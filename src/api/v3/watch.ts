@@ -106,6 +106,7 @@ class WatchSession {
       maxRequestBytes: this.#ctx.member.options.maxRequestBytes + requestOverheadBytes,
       budgetBytes: streamBudgetBytes,
       isUnread: () => this.#outlet.isUnread,
+      nowMs: () => this.#ctx.clock.nowMs(),
       onReadable: () => this.#schedule(),
       onWatcher: (key, change) => this.#countWatcher(key, change),
     });
@@ -222,7 +223,7 @@ class WatchSession {
       if (long !== 0 && records.length > 0) this.#send(long < 0 ? records : records.slice(0, long));
       this.#taken = long < 0 ? [] : records.slice(this.#asleep ? long : long + 1);
       if (long >= 0 && !this.#asleep) this.#sendLong(records[long] as WatchRecord);
-      else if (!stream.isEmpty) this.#schedule();
+      else if (stream.awaitsTake) this.#schedule();
     }
     this.#paceRequests(stream);
     this.#ctx.member.catchUpWatchers();

@@ -323,6 +323,8 @@ export interface WatchStreamOptions {
   readonly budgetBytes: number;
   /** Whether the client has stopped reading. Compaction then keeps no rows for the stream's watchers. */
   readonly isUnread?: () => boolean;
+  /** A monotonic clock, which limits how long a compaction keeps such rows. */
+  readonly nowMs?: () => number;
   /**
    * Called when the queue becomes non-empty, possibly during a write. It must only schedule work,
    * and must not call into the store.

@@ -32,7 +32,7 @@ export interface CallHome {
   /** `heldBytes` counts the requests that wait for a handler. */
   readonly ledger: Ledger;
   readonly limits: SharedLimits;
-  /** The whole limit on unsent bytes. */
+  /** The whole limit on unsent bytes. It also bounds what waits for the link. */
   readonly answerBytesMax: number;
   readonly room: Room | undefined;
   readonly receipts: Receipts;
@@ -131,6 +131,10 @@ export class RelayedCall implements UnaryCall, StreamCall {
     const bytes = queuedLength(message);
     if (bytes > answerBytesMax) {
       this.fail(Status.resourceExhausted, tooLargeText(bytes, answerBytesMax));
+    } else if (link.waitingBytes > answerBytesMax) {
+      // Reads wait long before this, so only the answers of writes can pile up so far.
+      this.disconnect();
+      this.#release();
     }
     if (this.ended) {
       receipt?.done();

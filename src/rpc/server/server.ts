@@ -400,10 +400,7 @@ export class RpcServer {
   #warnOf(what: string, connection: Connection | undefined, bytes: number | undefined): void {
     if (connection === undefined) return;
     const fields = { "remote-addr": connection.peer.address, bytes };
-    this.logger.warn(
-      `clients hold too much memory with ${what}; closed the connection that holds the most`,
-      fields,
-    );
+    this.logger.warn(`clients hold too much memory with ${what}; closed a connection`, fields);
   }
 
   /** Counts a new connection. Returns false at the connection limit. */

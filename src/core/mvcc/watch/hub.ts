@@ -22,6 +22,8 @@ import type { Watcher } from "./watcher.ts";
 const eventViewBytes = 100;
 /** A watcher that has not caught up after this many budgets of its stream reads too slowly to be spared. */
 const sparedBudgets = 2;
+/** How long a compaction waits for such a watcher. */
+const sparedMs = 60_000;
 const noBytes = new Uint8Array(0);
 
 /** The store as the hub sees it. */
@@ -151,7 +153,10 @@ export class WatchHub {
     for (const stream of this.#streams) if (stream.oldestAt < keptFrom) this.#rewind(stream, next);
   }
 
-  /** A client that reads keeps the events that the history no longer has, and gets no more for now. */
+  /**
+   * Drops the stream's events, and sends their watchers back to the history. If the client reads, the
+   * events that a compaction has taken stay queued.
+   */
   #rewind(stream: WatchStream, next: number): void {
     const { isUnread } = stream;
     const lost = stream.rewind(
@@ -167,11 +172,16 @@ export class WatchHub {
 
   /** Spares the watchers that would have had these events in their queues, had there been more memory. */
   beforeCompaction(at: number): void {
+    const spared = new Set<WatchStream>();
     for (const watcher of this.#unsynced.values()) {
       const { stream, nextRevision } = watcher;
       if (nextRevision > at || !(watcher.isRewound || stream.isNarrow)) continue;
-      this.#owed.add(watcher, nextRevision, watcher.behindAt + sparedBudgets * stream.budgetBytes);
+      const bytes = watcher.behindAt + sparedBudgets * stream.budgetBytes;
+      this.#owed.add(watcher, nextRevision, { bytes, ms: stream.nowMs + sparedMs });
+      spared.add(stream);
     }
+    // A watcher that is far behind then fills its stream at once, which ends the wait for it.
+    for (const stream of spared) stream.widen();
     this.#owed.advance();
   }
 
@@ -291,6 +301,7 @@ export class WatchHub {
     watcher.state = "synced";
     watcher.nextRevision = 0;
     watcher.isRewound = false;
+    this.#owed.delete(watcher);
     this.#synced.add(watcher);
     this.#syncedCount++;
     // A long write in progress may already have changed its keys.
@@ -344,6 +355,7 @@ export class WatchHub {
     const { backlog } = catchUp;
     const batch = catchUp.peek();
     const from = this.#owed.readableFrom(watcher);
+    const compacted = this.#store.compactRevision();
     const missing = new MissingRows();
     const events: Uint8Array[] = [];
     let { bytes } = catchUp;
@@ -357,13 +369,15 @@ export class WatchHub {
       const position = catchUp.position + count++;
       // The scan may be older than the compaction that removes this row.
       if (missed.isOverwritten && missed.main <= from) continue;
-      const cached = backlog.encoded[position];
+      // At the compact revision, only a watcher that is owed gets the previous value.
+      const isShared = missed.main !== compacted || !watcher.prevKv;
+      const cached = isShared ? backlog.encoded[position] : undefined;
       const event = cached ?? this.#missedEvent(missed, missing, from, backlog.isLarge);
       if (event === undefined) continue;
       if (cached === undefined) {
         this.#encodedBytes += event.length;
         this.allocatedBytes += event.length + eventViewBytes;
-        backlog.keep(position, event);
+        if (isShared) backlog.keep(position, event);
       }
       events.push(event);
       bytes += event.length;

@@ -12,10 +12,17 @@ interface PinnedStore {
   readonly pin: (at: Revision) => Pin;
 }
 
+/** A watcher is owed until its stream's `takenBytes` or `nowMs` reach these values. */
+interface Until {
+  readonly bytes: number;
+  readonly ms: number;
+}
+
+const forever: Until = { bytes: Number.POSITIVE_INFINITY, ms: Number.POSITIVE_INFINITY };
+
 export class OwedWatchers {
   readonly #store: PinnedStore;
-  /** Each is owed until its stream's `takenBytes` reach this value. */
-  readonly #until = new Map<Watcher, number>();
+  readonly #until = new Map<Watcher, Until>();
   /** Pins the revision before the oldest event that they need. */
   #pin: Pin | undefined;
 
@@ -30,22 +37,28 @@ export class OwedWatchers {
     return Math.min(compacted, pinned ?? compacted);
   }
 
-  /** Owes the events from `revision` on, unless a compaction has taken them already. */
-  add(watcher: Watcher, revision: number, untilBytes: number = Number.POSITIVE_INFINITY): void {
+  /** Owes the events from `revision` on, unless a compaction has taken them already. The first `until` stays. */
+  add(watcher: Watcher, revision: number, until: Until = forever): void {
     const from = this.readableFrom(watcher);
     if (revision < from) return;
-    this.#until.set(watcher, Math.max(untilBytes, this.#until.get(watcher) ?? 0));
+    this.#until.getOrInsert(watcher, until);
     const at = Math.max(revision - 1, from);
     if (this.#pin === undefined || at < this.#pin.revision) this.#pinAt(at);
+  }
+
+  /** The watcher has caught up. */
+  delete(watcher: Watcher): void {
+    this.#until.delete(watcher);
   }
 
   /** Advances the pin as watchers catch up. Waiting until none is owed could take forever. */
   advance(): void {
     if (this.#pin === undefined) return;
     let next = Number.POSITIVE_INFINITY;
-    for (const [watcher, untilBytes] of this.#until) {
+    for (const [watcher, { bytes, ms }] of this.#until) {
       const { stream } = watcher;
-      const isSlow = stream.full || stream.takenBytes >= untilBytes || stream.isUnread;
+      const isSlow =
+        stream.full || stream.isUnread || stream.takenBytes >= bytes || stream.nowMs >= ms;
       if (watcher.state !== "unsynced" || isSlow) this.#until.delete(watcher);
       else next = Math.min(next, watcher.nextRevision);
       if (next - 1 <= this.#pin.revision) return;

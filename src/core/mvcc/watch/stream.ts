@@ -67,6 +67,7 @@ export class WatchStream {
   #epoch = 0;
   #closed = false;
   #isHeld = false;
+  #isWidened = false;
   /** Its events were dropped, so it gets none from the history until the next `take`. */
   #isRewound = false;
 
@@ -87,6 +88,11 @@ export class WatchStream {
 
   get isEmpty(): boolean {
     return this.#queue.length === 0;
+  }
+
+  /** Whether `take` must be called. A stream that was rewound needs that also if its queue is empty. */
+  get awaitsTake(): boolean {
+    return !this.isEmpty || this.#isRewound;
   }
 
   /** Queued records without events. They are never refused, so the caller must stop asking. */
@@ -113,13 +119,23 @@ export class WatchStream {
 
   /** How many more bytes its watchers may get from the history. */
   get room(): number {
-    const most = Math.min(this.#options.budgetBytes, historyWindows * this.windowBytes);
+    const most = this.isNarrow ? historyWindows * this.windowBytes : this.#options.budgetBytes;
     return this.#isRewound ? 0 : Math.max(0, most - this.#queuedBytes);
   }
 
   /** Whether its window, and not only its budget, limits `room`. */
   get isNarrow(): boolean {
-    return historyWindows * this.windowBytes < this.#options.budgetBytes;
+    return !this.#isWidened && historyWindows * this.windowBytes < this.#options.budgetBytes;
+  }
+
+  /** Lets its watchers fill the whole budget from the history, until the next rewind. */
+  widen(): void {
+    this.#isWidened = true;
+    this.#hub.drained(this);
+  }
+
+  get nowMs(): number {
+    return this.#options.nowMs?.() ?? 0;
   }
 
   get isUnread(): boolean {
@@ -272,6 +288,7 @@ export class WatchStream {
       return false;
     });
     this.#isRewound = true;
+    this.#isWidened = false;
     return lost;
   }
 

@@ -26,7 +26,7 @@ export class Watcher implements Watching {
   catchUp: CatchUp | undefined;
   /** The stream's `takenBytes` when it became unsynced. */
   behindAt = 0;
-  /** Whether it is unsynced because its queued events were dropped. */
+  /** Whether its stream was rewound since it was last synced. */
   isRewound = false;
   /** Whether the next progress tick should notify: no events went out since the last. */
   progressDue = true;

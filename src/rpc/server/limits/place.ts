@@ -24,6 +24,7 @@ interface PlaceOwner {
 export class Line {
   /** What its places count against its share of each part of the room. */
   readonly load: { main: number; express: number } = { main: 0, express: 0 };
+  mainBytes = 0;
   /** Oldest first. */
   readonly waiting: Set<Place> = new Set();
   waitingBytes = 0;

@@ -77,7 +77,7 @@ export class Room {
     const kept = hasTurn && bytes <= growthMax * place.bytes ? place.part : undefined;
     this.free(place);
     const isNext = hasTurn || (line.waiting.size === 0 && !this.#isFull);
-    const part = kept ?? this.#partFor(line, bytes, isNext);
+    const part = kept ?? this.#partFor(place, bytes, isNext);
     if (part !== undefined) this.#hold(place, bytes, part);
     // Waiting would not help an answer above the limit. Its call refuses it.
     return part !== undefined || bytes > this.#options.limitBytes;
@@ -138,6 +138,7 @@ export class Room {
     if (state === "held") this.#buildingBytes -= bytes;
     else this.stalls.delete(place);
     this.bytes[place.part] -= bytes;
+    if (place.part === "main") line.mainBytes -= bytes;
     place.unload();
   }
 
@@ -147,11 +148,15 @@ export class Room {
   }
 
   /** Where an answer fits now. Only the one that `isNext` may use the main part. */
-  #partFor(line: Line, bytes: number, isNext: boolean): Part | undefined {
+  #partFor(place: Place, bytes: number, isNext: boolean): Part | undefined {
+    const line = this.#lineOf(place);
     const { limitBytes, unsentBytes } = this.#options;
     const { main, express } = this.bytes;
     if (expressShare * (line.load.express + bytes) <= limitBytes / 8 - express) return "express";
     if (!isNext || line.load.main >= this.#lineBytes) return undefined;
+    // A client may leave its streams unread until it has this answer.
+    const hasOnlyOwnStreams = main === line.mainBytes && line.load.main === 0 && !place.isPiece;
+    if (hasOnlyOwnStreams && main + express + bytes <= limitBytes) return "main";
     const usedBytes = Math.max(main, (unsentBytes?.() ?? 0) + this.#buildingBytes - express);
     const keptBytes = Math.min(limitBytes / 2, this.connections * connectionBytes);
     return main === 0 || keptBytes + usedBytes + bytes <= (limitBytes * 3) / 4 ? "main" : undefined;
@@ -163,7 +168,9 @@ export class Room {
     place.part = part;
     // No answer counts for more than half of a line, so one long list does not hold up its connection.
     place.load = Math.min(bytes, Math.ceil(this.#lineBytes / 2));
-    this.#lineOf(place).load[part] += place.load;
+    const line = this.#lineOf(place);
+    line.load[part] += place.load;
+    if (part === "main") line.mainBytes += bytes;
     this.bytes[part] += bytes;
     this.#buildingBytes += bytes;
   }
@@ -183,8 +190,8 @@ export class Room {
     this.#isFull = false;
     for (const line of this.#queue) {
       const place = line.waiting.values().next().value as Place;
-      const part = this.#partFor(line, place.bytes, !this.#isFull);
-      // A line waits for its own answers first, so a client is never closed for its own reads.
+      const part = this.#partFor(place, place.bytes, !this.#isFull);
+      // A line waits for its own answers first, so a client is not closed for those.
       if (part === undefined) this.#isFull ||= line.load.main === 0;
       else {
         turns.push(place.onTurn as () => void);
@@ -194,10 +201,8 @@ export class Room {
         if (this.#queue.delete(line)) this.#queue.add(line);
       }
     }
-    if (this.#queue.size > 0) {
-      const dueMs = this.clock.nowMs() + tickMs;
-      this.#cancelTick ??= this.clock.after(tickMs, () => this.#tick(this.clock.nowMs() - dueMs));
-    } else {
+    if (this.#queue.size > 0) this.#cancelTick ??= this.clock.after(tickMs, () => this.#tick());
+    else {
       this.#cancelTick?.();
       this.#cancelTick = undefined;
     }
@@ -205,9 +210,8 @@ export class Room {
   }
 
   /** Runs while places wait. It takes back the room of clients that have stopped reading. */
-  #tick(lateMs: number): void {
+  #tick(): void {
     this.#cancelTick = undefined;
-    this.stalls.paused(lateMs);
     // A client may read its streams one after another, so an unread one must not hold up the others.
     for (const place of this.stalls.restingPieces()) place.unload();
     this.#giveTurns();

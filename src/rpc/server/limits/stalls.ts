@@ -16,10 +16,14 @@ export const sharedStallMs = 30_000;
 /** A stream is unread after this time, also if its client reads other calls. */
 const unreadPieceMs = 60_000;
 
+const tickMs = 500;
+
 export class Stalls {
   readonly #clock: Clock;
   readonly #offered = new Set<Place>();
+  /** How late all ticks have been. No client could take anything while this thread stood still. */
   #pausedMs = 0;
+  #tickDueMs = Number.POSITIVE_INFINITY;
   /** When a client last made progress in the room's main part. */
   #movedMs = Number.NEGATIVE_INFINITY;
 
@@ -27,15 +31,11 @@ export class Stalls {
     this.#clock = clock;
   }
 
-  /** The thread has stood still for so long. No client could take anything in that time. */
-  paused(ms: number): void {
-    this.#pausedMs += Math.max(0, ms);
-  }
-
   /** The client can take the place's answer from now on. */
   add(place: Place): void {
     const line = place.line as Line;
     this.#offered.add(place);
+    if (this.#tickDueMs === Number.POSITIVE_INFINITY) this.#awaitTick();
     place.offeredMs = this.#nowMs;
     const before = line.offered[place.part]++;
     if (before > 0 || !counts(place)) return;
@@ -82,7 +82,16 @@ export class Stalls {
   }
 
   get #nowMs(): number {
-    return this.#clock.nowMs() - this.#pausedMs;
+    return Math.min(this.#clock.nowMs(), this.#tickDueMs) - this.#pausedMs;
+  }
+
+  #awaitTick(): void {
+    this.#tickDueMs = this.#clock.nowMs() + tickMs;
+    this.#clock.after(tickMs, () => {
+      this.#pausedMs += Math.max(0, this.#clock.nowMs() - this.#tickDueMs);
+      this.#tickDueMs = Number.POSITIVE_INFINITY;
+      if (this.#offered.size > 0) this.#awaitTick();
+    });
   }
 
   #progressed(line: Line): void {

@@ -55,7 +55,7 @@ for (const hasThreads of [false, true]) {
       await until("the link to stall", () => link.downBytes >= 1_000_000);
       await assertServed(t, member.endpoint, { reads: 20 });
       assert.match(member.log(), /does not take its answers; closed its connection/);
-      assert.doesNotMatch(member.log(), /closed the connection that holds the most/);
+      assert.doesNotMatch(member.log(), /clients hold too much memory/);
     },
   );
 }
