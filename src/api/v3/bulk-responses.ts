@@ -45,7 +45,7 @@ export class BulkResponses {
       w.u32(watchIdTag);
       w.counter(watchId);
     }
-    if (isShared) return [w.bytes, ...sharedParts(events)];
+    if (isShared) return [w.bytes, ...sharedParts(record)];
     for (const event of events) {
       w.u32(eventTag);
       w.blob(event);
@@ -84,7 +84,7 @@ export class BulkResponses {
 }
 
 /** The field `events`, encoded once for all watchers that get the same ones. Large events are not copied at all. */
-function sharedParts(events: readonly Uint8Array[]): readonly Uint8Array[] {
+function sharedParts({ events, isOld }: WatchRecord): readonly Uint8Array[] {
   const known = encodings.get(events[0]!);
   const isSame = known?.events.length === events.length;
   if (isSame && events.every((event, i) => event === known.events[i])) return known.parts;
@@ -103,7 +103,8 @@ function sharedParts(events: readonly Uint8Array[]): readonly Uint8Array[] {
     }
   }
   if (from < size) parts.push(w.bytes.subarray(from));
-  encodings.set(events[0]!, { events, parts });
+  // Old events stay in a cache, which would keep their encoding too.
+  if (isOld !== true) encodings.set(events[0]!, { events, parts });
   return parts;
 }
 

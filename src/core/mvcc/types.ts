@@ -314,6 +314,8 @@ export interface WatchRecord {
   readonly fragment: boolean;
   /** Encoded mvccpb.Event, shared by all watchers: write tag 0x5a and the length before each. */
   readonly events: readonly Uint8Array[];
+  /** The events were read from the history. Otherwise other watchers are likely to get the same ones now. */
+  readonly isOld?: boolean;
 }
 
 export interface WatchStreamOptions {

@@ -28,6 +28,7 @@ export interface QueuedRecord extends WatchRecord {
   revision: number;
   events: Uint8Array[];
   bytes: number;
+  isOld: boolean;
   splittable: boolean;
   /** True for created, canceled and progress records. Others are sent only if they have events. */
   control: boolean;
@@ -343,6 +344,7 @@ export class WatchStream {
     const record = this.#recordFor(watcher, watcher.nextRevision);
     record.revision = revision;
     record.events = events;
+    record.isOld = true;
     this.#hub.allocatedBytes += eventHeapBytes * events.length;
     for (const event of events) record.bytes += event.length + eventOverheadBytes;
     watcher.open = undefined;
@@ -408,6 +410,7 @@ export class WatchStream {
       fragment: false,
       events: [],
       bytes: 0,
+      isOld: false,
       splittable: false,
       control: false,
       epoch: this.#epoch,

@@ -8,7 +8,7 @@ import { freeAnswerBytes, type Room } from "./room.ts";
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** All streams share this much before their clients have shown that they read. */
+/** The busy streams share this much before their clients have shown that they read. */
 const firstWindowsBytes = 16 * MiB;
 const windowBytesMin = 16 * KiB;
 const windowBytesMax = MiB;
@@ -57,12 +57,11 @@ export class Outlet {
     this.#call = call;
     this.#room = call.room;
     this.#onReady = onReady;
-    if (this.#room !== undefined) this.#room.outlets++;
   }
 
   /** How much may be unsent. A client that never reads gets little, because a window must be earned. */
   get windowBytes(): number {
-    const share = firstWindowsBytes / (this.#room?.outlets || 1);
+    const share = firstWindowsBytes / (this.#room?.busyStreams || 1);
     return Math.min(windowBytesMax, Math.max(windowBytesMin, share, this.#earnedBytes));
   }
 
@@ -112,10 +111,8 @@ export class Outlet {
 
   /** Places of messages that are still queued stay until the call has written or dropped them. */
   close(): void {
-    if (this.#isClosed) return;
     this.#isClosed = true;
     this.withdraw();
-    if (this.#room !== undefined) this.#room.outlets--;
   }
 
   #hasTurn(room: Room): void {
@@ -130,7 +127,8 @@ export class Outlet {
     room.take(slice, this.#unplacedBytes);
     // The window bounds the stream already, and an unread one must not hold up its connection's lists.
     if (slice.part === "main") slice.unload();
-    slice.onDone = () => this.#taken(slice);
+    slice.onDone = () => this.#taken(room, slice);
+    if (this.#offered.size === 0) room.busyStreams++;
     this.#offered.add(slice);
     this.#offeredBytes += slice.bytes;
     this.#unplacedBytes = 0;
@@ -138,8 +136,9 @@ export class Outlet {
     return slice;
   }
 
-  #taken(slice: Slice): void {
+  #taken(room: Room, slice: Slice): void {
     this.#offered.delete(slice);
+    if (this.#offered.size === 0) room.busyStreams--;
     this.#offeredBytes -= slice.bytes;
     const wasLimit = this.#offeredBytes + slice.bytes >= this.windowBytes / 2;
     if (wasLimit) this.#earnedBytes = this.windowBytes + windowStep * slice.bytes;

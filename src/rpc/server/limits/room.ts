@@ -45,8 +45,8 @@ export class Room {
   waitingBytes = 0;
   /** How many connections the process has. */
   connections = 0;
-  /** How many streams have an `Outlet`. */
-  outlets = 0;
+  /** How many streams have unsent slices of an `Outlet`. */
+  busyStreams = 0;
   /** The bytes of the places whose answers are still being built. */
   #buildingBytes = 0;
   readonly #options: RoomOptions;
