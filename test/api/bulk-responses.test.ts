@@ -58,7 +58,9 @@ test("watchers share the bytes of their events", () => {
     const record = { ...rpcpb.newWatchResponse(), watchId, revision: 1, events };
     return [new BulkResponses().watchEvents(headerAt(1), record)].flat().slice(1);
   };
-  const [small, large, other] = [Buffer.alloc(10), Buffer.alloc(100_000), Buffer.alloc(10, 1)];
+  const small = Buffer.alloc(10);
+  const large = Buffer.alloc(100_000);
+  const other = Buffer.alloc(10, 1);
   const first = partsOf(1, [small, large, small]);
   assert.equal(first[1], large);
   assert(partsOf(2, [small, large, small]).every((part, i) => part === first[i]));

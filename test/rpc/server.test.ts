@@ -503,7 +503,8 @@ test("beyond the memory for paused sockets, a server that is behind reads on and
       backlogBytes: () => state.backlogBytes,
     },
   );
-  const [paused, other] = [new RawClient(t, port), new RawClient(t, port)];
+  const paused = new RawClient(t, port);
+  const other = new RawClient(t, port);
   paused.request(1, "/t/Keep", Buffer.alloc(0));
   const { socket } = (await until("the first call", () => keep.calls[0])).peer;
   state.isBehind = true;

@@ -28,7 +28,7 @@ test("of clients that do not read, the one with the most unread answers is close
   await until("the one that asks for most is closed", () => attacker.closed);
   assert(server.stats().queuedBytes <= 8 * 1024 * 1024);
   assert.equal(modest.closed, false);
-  assert.match(warnings.join(), /unread answers; closed the connection/);
+  assert.match(warnings.join(), /unread answers; closed a connection/);
   modest.send(setting(4, 2 ** 20), frame(8, 0, 0, word(2 ** 20)));
   await modest.find("the other one's answer", ends(1));
   modest.socket.destroy();

@@ -27,8 +27,7 @@ export class LocalStream extends LocalCall implements StreamCall {
   #onEnd: (() => void) | undefined;
   readonly #inbox: Uint8Array[] = [];
   #inboxEnded = false;
-  readonly #outbox: { readonly bytes: Uint8Array; readonly receipt: SendReceipt | undefined }[] =
-    [];
+  readonly #outbox: { readonly bytes: Uint8Array; receipt: SendReceipt | undefined }[] = [];
   /** The receipt of the message that made the sink pause. Its client has yet to take it. */
   #untaken: SendReceipt | undefined;
   #outcome: { readonly failure: LocalFailure | undefined } | undefined;
@@ -66,11 +65,14 @@ export class LocalStream extends LocalCall implements StreamCall {
     if (isReadable) this.#schedule();
   }
 
-  /** Also drops the responses that the sink has not got. */
+  /** Also frees the room of the responses that the sink has not got. */
   override cancel(): void {
     super.cancel();
     this.#taken();
-    for (const { receipt } of this.#outbox.splice(0)) receipt?.done();
+    for (const message of this.#outbox) {
+      message.receipt?.done();
+      message.receipt = undefined;
+    }
   }
 
   // ---- the handler's side

@@ -89,7 +89,8 @@ function sharedParts({ events, isOld }: WatchRecord): readonly Uint8Array[] {
   const isSame = known?.events.length === events.length;
   if (isSame && events.every((event, i) => event === known.events[i])) return known.parts;
   let size = 0;
-  for (const { length } of events) size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
+  for (const { length } of events)
+    size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
   const w = new Writer(size);
   const parts: Uint8Array[] = [];
   let from = 0;

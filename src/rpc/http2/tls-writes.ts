@@ -30,7 +30,10 @@ export class TlsWrites {
   /** Counts a write that was about as large as it could be. */
   wrote(bytes: number): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#sinceMs >= 1000) [this.#sinceMs, this.#recentBytes] = [nowMs, 0];
+    if (nowMs - this.#sinceMs >= 1000) {
+      this.#sinceMs = nowMs;
+      this.#recentBytes = 0;
+    }
     this.#recentBytes += bytes;
     this.#earnedBytes = Math.max(this.#earnedBytes, this.#recentBytes / writesOfSecond);
   }
