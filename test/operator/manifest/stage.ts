@@ -1,5 +1,6 @@
 // The owners of one story, and the time that passes for them all.
 
+import { conditionOf, type EtcdBackupSchedule } from "../../../src/operator/types/index.ts";
 import { Scene } from "../../sim/backups/scene.ts";
 import { dayMs, faultKinds } from "../../sim/backups/swarm.ts";
 import { Checks } from "./checks/checks.ts";
@@ -7,6 +8,11 @@ import { type Files, nightly } from "./files.ts";
 import { Owner } from "./owner.ts";
 
 const cronMs = 3 * 3_600_000;
+/** Longer than the pause between two reconciles of a schedule. */
+const reportMsMax = 30_000;
+
+const isLagging = (schedule: EtcdBackupSchedule): boolean =>
+  conditionOf(schedule, "Archiving")?.reason === "Lagging";
 
 export class Stage {
   readonly scene: Scene;
@@ -46,6 +52,8 @@ export class Stage {
         await world.sleep(4000);
         owner.write();
         await owner.settle();
+        // The jump has aged an archiver's last report, until its schedule reads the next one.
+        await world.until(() => !owner.namespace.schedules.some(isLagging), reportMsMax);
       }),
     );
   }
