@@ -111,7 +111,7 @@ const filling: Row[] = [
   ],
   [
     "open watches on many connections",
-    800,
+    300,
     () => http2({ fields: callFields("Watch/Watch"), ...unfinished }, 2000),
     ["thread"],
   ],
