@@ -109,6 +109,8 @@ export class Connection implements FrameTarget, CallOwner {
   #openedBefore = 0;
   /** The length of the chunk being read. */
   #chunkBytes = 0;
+  /** No other connection could give up a call for this chunk. */
+  #isBusiest = false;
   #isDirty = false;
   #goingAway = false;
   #finished = false;
@@ -173,6 +175,7 @@ export class Connection implements FrameTarget, CallOwner {
     }
     this.nowMs = this.server.clock.nowMs();
     this.#chunkBytes = chunk.length;
+    this.#isBusiest = false;
     this.#reader.push(chunk);
     this.#inbound.chunkEnded();
   }
@@ -276,7 +279,10 @@ export class Connection implements FrameTarget, CallOwner {
     const { concurrentStreams, calls } = this.limits;
     if (this.streams.size >= concurrentStreams || this.server.isOverrun(this.#chunkBytes))
       return true;
-    return this.server.ledger.calls >= calls && !this.server.makeRoom(this);
+    if (this.server.ledger.calls < calls) return false;
+    // Making room visits all connections, and one chunk can have thousands of calls.
+    this.#isBusiest ||= !this.server.makeRoom(this);
+    return this.#isBusiest;
   }
 
   /** Ends the silence towards a client that can use a server that is away. */
