@@ -31,6 +31,8 @@ import type { TimerWheel } from "./timer-wheel.ts";
 
 /** Limit on control frames queued for a client that does not read. */
 const maxControlBytes = 256 * 1024;
+/** More control frames than this are written at once, and not at the end of the turn. */
+const promptControlBytes = 1024;
 /** What a paused connection may read in its turn. A larger read would raise Node's high-water mark. */
 const resumedBytesMax = 64 * 1024;
 /** How long a client may take to read our GOAWAY and close. */
@@ -178,6 +180,8 @@ export class Connection implements FrameTarget, CallOwner {
     this.#isBusiest = false;
     this.#reader.push(chunk);
     this.#inbound.chunkEnded();
+    // One turn can read thousands of connections, and each refusal takes far more memory than its frame.
+    if (this.outbox.controlBytes > promptControlBytes) this.flush();
   }
 
   /** Receives the bytes that the server has held back, and returns their number. */

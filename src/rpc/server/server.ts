@@ -329,8 +329,11 @@ export class RpcServer {
   /** Whether to refuse the calls that begin in a read of `readBytes`, because too many requests wait. */
   isOverrun(readBytes: number): boolean {
     if (this.#backlogBytes === undefined) return false;
-    const { serverHeldBytes } = this.limits;
-    return this.#backlogBytes() > (readBytes < largeReadBytes ? 2 : 1) * serverHeldBytes;
+    const { serverHeldBytes, calls } = this.limits;
+    if (readBytes < largeReadBytes) return this.#backlogBytes() > 2 * serverHeldBytes;
+    // Ending other calls for these would only add to what waits.
+    if (this.#isPauseFull && this.ledger.calls >= calls) return true;
+    return this.#backlogBytes() > serverHeldBytes;
   }
 
   closed(connection: Connection): void {
