@@ -2170,7 +2170,7 @@ spec:
                       items: {type: string}
                     replaced: {type: boolean, description: "A restore in place has brought another cluster's data since."}
                 guard:
-                  description: What the search for earlier data of this name has found. Absent once every folder is settled.
+                  description: What the search for earlier data of this name has found. Absent once every folder is settled, and a schedule has stored in each that has data.
                   type: object
                   properties:
                     surveys:

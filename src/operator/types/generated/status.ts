@@ -944,7 +944,8 @@ export interface EtcdClusterStatus {
   /** What the cluster first started with. Absent for a standby, an import and adopted volumes. */
   readonly firstStart?: FirstStart;
   /**
-   * What the search for earlier data of this name has found. Absent once every folder is settled.
+   * What the search for earlier data of this name has found. Absent once every folder is settled,
+   * and a schedule has stored in each that has data.
    */
   readonly guard?: {
     /** The last result for each folder. */

@@ -85,8 +85,8 @@ export function withLookUpAdvice(
 ): NoBackup {
   const { restore } = facts.intent;
   if (restore === undefined || skipsGuard(facts.cluster)) return result;
-  const add = (choice: Advice | undefined): NoBackup =>
-    choice ? { ...result, message: withLines(result.message, choice) } : result;
+  const add = (...choices: (Advice | undefined)[]): NoBackup =>
+    choices.some(Boolean) ? { ...result, message: withLines(result.message, ...choices) } : result;
   const startEmpty = editRemedy({ "spec.bootstrap.restore": null });
   if (result.kind === "empty")
     return add(insteadOfSource(facts) ?? advise`If the cluster is new, ${startEmpty}`);
@@ -102,6 +102,8 @@ export function withLookUpAdvice(
   const source = { location: storage, ...(isOwn && { scheduleRef: null }) };
   const located = (isOwn || usesSchedules(restore)) && { source };
   const edit = { ...located, ...withoutStartEmpty(facts) };
-  if (Object.keys(edit).length === 0) return result;
-  return add(advise`Before you set one of these fields, ${patchCommand(facts, edit)}`);
+  const prepare = advise`Before you set one of these fields, ${patchCommand(facts, edit)}`;
+  // A target that several histories have may only be left over in Git.
+  const newest = hasTarget(restore.source) ? insteadOfSource(facts) : undefined;
+  return add(Object.keys(edit).length > 0 ? prepare : undefined, newest);
 }
