@@ -20,7 +20,6 @@ import { hasClosedLogin } from "./closed-logins.ts";
 import { decodeOrFail, header, openStream } from "./context.ts";
 import { hideV2InWatch } from "./hide-v2.ts";
 import { LongAnswer, needTurns } from "./long-answers.ts";
-import { sizeOf } from "./slow-requests.ts";
 import type { ApiContext } from "./types.ts";
 
 /** Bytes of events one stream may hold before its watchers fall back to the history. */
@@ -270,9 +269,7 @@ class WatchSession {
         }
       }
       events += record.events.length;
-      const message = this.#encode(record);
-      bytes += sizeOf(message);
-      this.#outlet.send(message, i === records.length - 1);
+      bytes += this.#outlet.send(this.#encode(record), i === records.length - 1);
     }
     this.#account.sent(bytes);
     const seconds = (clock.nowMs() - begunMs) / 1000;
@@ -303,9 +300,7 @@ class WatchSession {
         member.reads.inLine(next, this.#account);
         return;
       }
-      const message = answer.end();
-      this.#account.sent(sizeOf(message));
-      this.#outlet.send(message, true);
+      this.#account.sent(this.#outlet.send(answer.end(), true));
       const seconds = (clock.nowMs() - begunMs) / 1000;
       member.measures.events += events.length;
       member.measures.watchSend.observe(seconds);

@@ -18,6 +18,8 @@ import { WatchStream } from "./stream.ts";
 import { UnsyncedWatchers } from "./unsynced.ts";
 import type { Watcher } from "./watcher.ts";
 
+/** The memory of all queues is that of this many periods. */
+const keptPeriods = 4;
 /** What an event takes of the heap beside its bytes. */
 const eventViewBytes = 100;
 /** A watcher that has not caught up after this many budgets of its stream reads too slowly to be spared. */
@@ -50,8 +52,8 @@ export class WatchHub {
    * once. The queues keep no more than has been taken since their oldest event came.
    */
   allocatedBytes = 0;
-  /** The `allocatedBytes` at which to look for old queues again. */
-  #sweepAt = 0;
+  /** `allocatedBytes` in coarse steps. Each record notes it, so it must stay a small integer for V8. */
+  period = 0;
   readonly #values: ValueStore;
   readonly #store: WatchedStore;
   readonly #synced = new WatchedRanges<Watcher>();
@@ -146,11 +148,12 @@ export class WatchHub {
 
   /** Empties the queues that keep too much memory alive. Synced watchers lack nothing before `next`. */
   #sweep(next: number): void {
-    if (this.allocatedBytes < this.#sweepAt) return;
-    const { queueBytes } = this.#store;
-    this.#sweepAt = this.allocatedBytes + queueBytes / 4;
-    const keptFrom = this.#sweepAt - queueBytes;
-    for (const stream of this.#streams) if (stream.oldestAt < keptFrom) this.#rewind(stream, next);
+    const period = Math.floor((keptPeriods * this.allocatedBytes) / this.#store.queueBytes);
+    if (period === this.period) return;
+    this.period = period;
+    for (const stream of this.#streams) {
+      if (stream.oldestPeriod <= period - keptPeriods) this.#rewind(stream, next);
+    }
   }
 
   /**

@@ -29,22 +29,20 @@ export interface QueuedRecord extends WatchRecord {
   events: Uint8Array[];
   bytes: number;
   isOld: boolean;
-  splittable: boolean;
-  /** True for created, canceled and progress records. Others are sent only if they have events. */
-  control: boolean;
   /** The stream's epoch when it was queued; an older record takes no more events. */
   epoch: number;
-  /** Undefined in a record without events. */
+  /** Undefined for created, canceled and progress records. Others are sent only if they have events. */
   watcher: Watcher | undefined;
   /** The watcher has every earlier revision from earlier records. */
   firstRevision: number;
-  /** The hub's `allocatedBytes` when it was queued. */
-  allocatedAt: number;
+  /** The hub's `period` when it was queued. */
+  period: number;
 }
 
 /** What a stream needs from the hub. */
 interface StreamOwner {
   readonly revision: number;
+  readonly period: number;
   allocatedBytes: number;
   admit(watcher: Watcher): void;
   dismiss(watcher: Watcher): void;
@@ -143,10 +141,10 @@ export class WatchStream {
     return this.#options.isUnread?.() === true;
   }
 
-  /** The hub's `allocatedBytes` when the oldest queued event came. Infinity without one. */
-  get oldestAt(): number {
+  /** The hub's `period` when the oldest queued event came. Infinity without one. */
+  get oldestPeriod(): number {
     const oldest = this.#queue.find((record) => record.watcher !== undefined);
-    return oldest?.allocatedAt ?? Number.POSITIVE_INFINITY;
+    return oldest?.period ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -220,6 +218,7 @@ export class WatchStream {
 
   /** The bytes that `take` would dequeue. */
   nextBytes(maxBytes: number): number {
+    if (this.#queuedBytes <= maxBytes) return this.#queuedBytes;
     let bytes = 0;
     for (const record of this.#queue) {
       if (bytes > 0 && bytes + record.bytes > maxBytes) break;
@@ -244,11 +243,12 @@ export class WatchStream {
       if (bytes > 0 && bytes + record.bytes > maxBytes) break;
       count++;
       bytes += record.bytes;
-      if (record.control) this.#queuedAnswers--;
+      const { watcher } = record;
+      if (watcher === undefined) this.#queuedAnswers--;
       // An idle watcher would otherwise keep its last events.
-      if (record.watcher?.open === record) record.watcher.open = undefined;
-      if (record.events.length === 0 && !record.control) continue;
-      if (record.splittable) taken.push(...split(record, this.#options.maxRequestBytes));
+      else if (watcher.open === record) watcher.open = undefined;
+      if (watcher !== undefined && record.events.length === 0) continue;
+      if (watcher?.fragment) taken.push(...split(record, this.#options.maxRequestBytes));
       else taken.push(record);
     }
     this.#queue = this.#queue.slice(count);
@@ -285,7 +285,7 @@ export class WatchStream {
       if (!isDropped) return true;
       hasDropped = true;
       this.#queuedBytes -= record.bytes;
-      if (record.control) this.#queuedAnswers--;
+      if (watcher === undefined) this.#queuedAnswers--;
       return false;
     });
     this.#isRewound = true;
@@ -355,8 +355,7 @@ export class WatchStream {
 
   #beginRevision(watcher: Watcher, revision: number): void {
     let record = watcher.open;
-    const isLong = (record?.bytes ?? 0) >= Math.min(coalesceBytes, this.windowBytes / 2);
-    if (record === undefined || record.epoch !== this.#epoch || isLong) {
+    if (record === undefined || record.epoch !== this.#epoch || this.#isLong(record)) {
       record = this.#recordFor(watcher, revision);
       watcher.open = record;
       this.#push(record);
@@ -365,6 +364,10 @@ export class WatchStream {
     watcher.eventsBefore = record.events.length;
     watcher.bytesBefore = record.bytes;
     watcher.revisionBefore = record.revision;
+  }
+
+  #isLong({ bytes }: QueuedRecord): boolean {
+    return bytes >= coalesceBytes || 2 * bytes >= this.windowBytes;
   }
 
   #pushProgress(watchId: number): void {
@@ -376,14 +379,13 @@ export class WatchStream {
     const wasEmpty = this.#queue.length === 0;
     this.#queue.push(record);
     this.#queuedBytes += record.bytes;
-    if (record.control) this.#queuedAnswers++;
+    if (record.watcher === undefined) this.#queuedAnswers++;
     if (wasEmpty) this.#options.onReadable();
   }
 
   #control(watchId: number, what: Partial<WatchRecord>): QueuedRecord {
     return {
       ...this.#record(watchId),
-      control: true,
       bytes: recordOverheadBytes,
       ...what,
       events: [],
@@ -391,15 +393,11 @@ export class WatchStream {
   }
 
   #recordFor(watcher: Watcher, firstRevision: number): QueuedRecord {
-    const record = this.#record(watcher.id);
-    record.splittable = watcher.fragment;
-    record.watcher = watcher;
-    record.firstRevision = firstRevision;
     this.#hub.allocatedBytes += recordHeapBytes;
-    return record;
+    return this.#record(watcher.id, watcher, firstRevision);
   }
 
-  #record(watchId: number): QueuedRecord {
+  #record(watchId: number, watcher?: Watcher, firstRevision = 0): QueuedRecord {
     return {
       watchId,
       revision: this.#hub.revision,
@@ -411,12 +409,10 @@ export class WatchStream {
       events: [],
       bytes: 0,
       isOld: false,
-      splittable: false,
-      control: false,
       epoch: this.#epoch,
-      watcher: undefined,
-      firstRevision: 0,
-      allocatedAt: this.#hub.allocatedBytes,
+      watcher,
+      firstRevision,
+      period: this.#hub.period,
     };
   }
 

@@ -62,13 +62,13 @@ export class Outlet {
   /** How much may be unsent. A client that never reads gets little, because a window must be earned. */
   get windowBytes(): number {
     const share = firstWindowsBytes / (this.#room?.busyStreams || 1);
-    return Math.min(windowBytesMax, Math.max(windowBytesMin, share, this.#earnedBytes));
+    return Math.floor(Math.min(windowBytesMax, Math.max(windowBytesMin, share, this.#earnedBytes)));
   }
 
   /** How much to send at a time. */
   get sliceBytes(): number {
     if (this.#asked?.state === "held") return this.#asked.bytes;
-    return Math.min(sliceBytesMax, this.windowBytes / 2);
+    return Math.min(sliceBytesMax, this.windowBytes);
   }
 
   /** Whether the client has stopped reading this stream. Waiting for other clients does not count. */
@@ -95,12 +95,18 @@ export class Outlet {
     return false;
   }
 
-  /** Sends a message that was admitted. `isLast` marks the last of those that were admitted together. */
-  send(message: MessageBytes, isLast: boolean): void {
-    this.#unplacedBytes += queuedLength(message) + messageOverheadBytes;
-    const needsPlace = this.#asked?.state === "held" || this.#unplacedBytes > unplacedBytesMax;
-    const room = isLast && needsPlace ? this.#room : undefined;
+  /**
+   * Sends a message that was admitted, and returns its length. `isLast` marks the last of those that
+   * were admitted together.
+   */
+  send(message: MessageBytes, isLast: boolean): number {
+    const bytes = queuedLength(message);
+    this.#unplacedBytes += bytes + messageOverheadBytes;
+    const needsPlace =
+      isLast && (this.#asked?.state === "held" || this.#unplacedBytes > unplacedBytesMax);
+    const room = needsPlace ? this.#room : undefined;
     this.#call.send(message, room && this.#offer(room));
+    return bytes;
   }
 
   /** Gives up a place that was admitted, if nothing was sent for it. */
