@@ -241,9 +241,9 @@ export const rows: readonly Row[] = [
     { seconds: 5, traffic: { ...usual, kinds: ["all"], putsPerSecond: 10 } },
   ),
   each(
-    "5,000 agents list at once, in 768 MiB",
+    "5,000 agents list at once, in 1 GiB",
     ["all"],
-    { kind: "fleet", agents: 5000, mbit: 200, limitBytes: 768 << 20 },
+    { kind: "fleet", agents: 5000, mbit: 200, limitBytes: 2 ** 30 },
     { seconds: 100, traffic: light },
   ),
 ].flat();

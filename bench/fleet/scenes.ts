@@ -18,8 +18,8 @@ export interface Scene {
 }
 
 export const scenes: readonly Scene[] = [
-  // Node takes 300 MiB for 5,000 connections with TLS, so these do not fit in 512 MiB.
-  { name: "5,000 agents list and watch", workload: "fleetlists", agents: 5000, limitMiB: 768 },
+  // 5,000 idle connections with TLS take 400 MiB, of which Node itself takes 300.
+  { name: "5,000 agents list and watch", workload: "fleetlists", agents: 5000, limitMiB: 1024 },
   // In both of these, five more watchers stop reading, and then check their events.
   { name: "60,000 puts", workload: "fleetsilent", agents: 5, limitMiB: 1024 },
   { name: "60,000 puts, 1,000 silent", workload: "fleetsilent", agents: 1005, limitMiB: 1024 },

@@ -49,9 +49,9 @@ type fleet struct {
 
 type agent struct {
 	*worker
-	client *clientv3.Client
-	events clientv3.WatchChan
-	dials  atomic.Int32
+	client               *clientv3.Client
+	events               clientv3.WatchChan
+	hasCalled, wasCutOff atomic.Bool
 	// isDeaf holds the reads of its connection back, until hears is closed.
 	isDeaf atomic.Bool
 	hears  chan struct{}
@@ -110,7 +110,7 @@ func prepareFleet(scene func(*fleet) error) func(context.Context, *bench) (*load
 			start := time.Now()
 			failure = scene(f)
 			for _, a := range f.agents {
-				if a.err == nil && a.dials.Load() > 1 {
+				if a.err == nil && a.wasCutOff.Load() {
 					a.err = errors.New("its connection was closed")
 				}
 				if a.err != nil {
@@ -143,7 +143,7 @@ func (f *fleet) connect(a *agent) (err error) {
 	}
 	a.client, err = clientv3.New(clientv3.Config{
 		Endpoints: []string{f.b.endpoint(a.index)}, TLS: f.b.tls, Logger: zap.NewNop(),
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial), grpc.WithStatsHandler(dialCounter{&a.dials})},
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial), grpc.WithStatsHandler(a)},
 	})
 	return err
 }
@@ -239,15 +239,19 @@ func (f *fleet) silent() error {
 	return nil
 }
 
-// dialCounter counts the connections that became ready. etcd's client hides a lost one by trying again.
-type dialCounter struct{ count *atomic.Int32 }
-
-func (dialCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
-func (dialCounter) HandleRPC(context.Context, stats.RPCStats)                         {}
-func (dialCounter) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
-
-func (d dialCounter) HandleConn(_ context.Context, event stats.ConnStats) {
-	if _, isBegin := event.(*stats.ConnBegin); isBegin {
-		d.count.Add(1)
+// HandleRPC notices the first call. Until then, a client gives up a dial by itself if the link is slow.
+func (a *agent) HandleRPC(_ context.Context, event stats.RPCStats) {
+	if _, isSent := event.(*stats.OutHeader); isSent {
+		a.hasCalled.Store(true)
 	}
 }
+
+// HandleConn notices a new connection. etcd's client hides a lost one by trying again.
+func (a *agent) HandleConn(_ context.Context, event stats.ConnStats) {
+	if _, isBegin := event.(*stats.ConnBegin); isBegin && a.hasCalled.Load() {
+		a.wasCutOff.Store(true)
+	}
+}
+
+func (*agent) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (*agent) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
