@@ -165,7 +165,7 @@ export const serverMutants: readonly ServerMutant[] = [
     name: "events-without-previous-values",
     seed: "bare/mutant/2",
     breaks: "an event has the previous value that the watcher asks for",
-    file: "core/mvcc/watch/watcher.ts",
+    file: "core/mvcc/watch/stream.ts",
     find: "this.prevKv = request.prevKv;",
     put: "this.prevKv = false;",
     diesOf: /before \d+: nothing/,

@@ -14,9 +14,8 @@ import { Backlogs, CatchUp } from "./catch-up.ts";
 import { OwedWatchers } from "./owed.ts";
 import { WatchedRanges } from "./ranges.ts";
 import type { MissedEvent } from "./scan.ts";
-import { WatchStream } from "./stream.ts";
+import { type Watcher, WatchStream } from "./stream.ts";
 import { UnsyncedWatchers } from "./unsynced.ts";
-import type { Watcher } from "./watcher.ts";
 
 /** The memory of all queues is that of this many periods. */
 const keptPeriods = 4;

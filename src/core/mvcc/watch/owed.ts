@@ -4,7 +4,7 @@
  */
 import type { Revision } from "../../types.ts";
 import type { Pin } from "../types.ts";
-import type { Watcher } from "./watcher.ts";
+import type { Watcher } from "./stream.ts";
 
 interface PinnedStore {
   readonly compactRevision: () => number;

@@ -2,8 +2,7 @@
  * The watchers that are behind, and whose turn it is. Streams take turns, and so do the watchers of
  * one stream. A stream without room leaves the line until it is read, so stalled watchers cost nothing.
  */
-import type { WatchStream } from "./stream.ts";
-import type { Watcher } from "./watcher.ts";
+import type { Watcher, WatchStream } from "./stream.ts";
 
 export class UnsyncedWatchers {
   /** No line is empty. */
