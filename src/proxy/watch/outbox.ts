@@ -35,7 +35,7 @@ export class OutboxMemory {
 export type Content<Watcher> =
   { readonly watcher: Watcher; readonly firstRevision: number } | "progress" | "answer";
 
-interface Entry<Watcher> {
+interface WaitingResponse<Watcher> {
   readonly message: MessageBytes;
   readonly bytes: number;
   readonly content: Content<Watcher>;
@@ -57,7 +57,7 @@ export class Outbox<Watcher> {
   readonly #memory: OutboxMemory;
   readonly #owner: OutboxOwner<Watcher>;
   readonly #outlet: Outlet;
-  #entries: Entry<Watcher>[] = [];
+  #entries: WaitingResponse<Watcher>[] = [];
   #bytes = 0;
   #isClosed = false;
 
