@@ -172,7 +172,8 @@ test("a client that does not read loses nothing, and holds no other back", needs
       );
     return seen;
   };
-  const expected = Array.from({ length: 60 }, (_, i) => i + 1);
+  // A follower stays with its feed until 6 MiB wait for it, beside the windows.
+  const expected = Array.from({ length: 120 }, (_, i) => i + 1);
   for (const version of expected) {
     await client.kv.put("k", Buffer.alloc(100_000));
     assert.deepEqual(await versions(quick, 1), [version]);
