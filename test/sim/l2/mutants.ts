@@ -120,7 +120,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: "early-watchers-miss-a-write-in-turns",
-    seed: "bare/turns/mutant/9",
+    seed: "bare/turns/mutant/4",
     breaks: "a watch is reliable: no event is left out",
     file: "core/mvcc/watch/hub.ts",
     find: "    this.#touched?.add([watcher]);\n",
