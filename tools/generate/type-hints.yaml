@@ -119,7 +119,7 @@ fields:
   status.firstStart: {name: FirstStart}
   firstStart.data: {required: [uri]}
   data.site: {enum: [Silent, Lost, Unknown]}
-  data.mark: {type: DataMark}
+  data.mark, firstStart.restoredSince, transition.mark: {type: DataMark}
   guard.surveys: {name: Survey, required: [uri, time, job, digest]}
   surveys.heads: {type: StoredHead, note: A failed survey keeps what the one before it has found.}
   guard.lookedUpFor: {type: StoredHead}

@@ -2168,7 +2168,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                       items: {type: string}
-                    replaced: {type: boolean, description: "A restore in place has brought another cluster's data since."}
+                    restoredSince: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The last state of another cluster that a restore in place has brought."}
                 guard:
                   description: What the search for earlier data of this name has found. Absent once every folder is settled, and a schedule has stored in each that has data.
                   type: object
@@ -2614,6 +2614,7 @@ spec:
                           properties:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
+                    mark: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "Whose data is restored, and up to where. Set once the seed has its data."}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
                     site: {type: string, description: "The Kubernetes that wrote the backup, if the lookup of a new cluster has found it."}
                     sizes:

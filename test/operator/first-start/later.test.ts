@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JobReport, StoredHead } from "../../../src/backup/index.ts";
+import { type JobReport, markOf, type StoredHead } from "../../../src/backup/index.ts";
 import { annotationTemplate } from "../../../src/operator/cluster/objects/index.ts";
 import type { ObservedStandaloneJob } from "../../../src/operator/cluster/observe/index.ts";
 import {
@@ -14,7 +14,7 @@ import {
   remedyText,
 } from "../../../src/operator/types/index.ts";
 import { describeCluster } from "../../../src/plugin/status/describe.ts";
-import { failure, schedule } from "../backup/records.ts";
+import { manifest as backupManifest, failure, schedule } from "../backup/records.ts";
 import { sides } from "../pair/bucket.ts";
 import { manifest, Pair } from "../pair/pair.ts";
 import { requestNamed } from "../recovery/restores.ts";
@@ -22,9 +22,9 @@ import { reconcile, run } from "../story.ts";
 import { World } from "../world.ts";
 
 const empty: JobReport = { outcome: "Succeeded", message: "", empty: true, seconds: {} };
-const found: StoredHead[] = [
-  { lineage: "real", history: "old", revision: 9, time: "2026-01-01T00:00:00Z" },
-];
+const backupOf = (lineage: string, revision: number) =>
+  backupManifest({ lineage, revision, startTime: "2026-01-01T00:00:00Z" });
+const found: StoredHead[] = [{ ...markOf(backupOf("real", 9)), history: "old" }];
 const at = (prefix: string) => ({ s3: { bucket: "b", prefix } });
 const bootstrapAt = (prefix: string) =>
   ({ restore: { source: { location: at(prefix) }, ifNoBackup: "StartEmpty" } }) as const;
@@ -101,11 +101,13 @@ test("earlier data is Critical until it is restored", () => {
     shown,
     /kubectl quoin -n ns restore a --schedule=nightly --history=old --in-place --wait$/m,
   );
-  for (const [lineage = "", expected] of [
-    [world.cluster.status?.lineage, "Critical False"],
-    ["real", "none True"],
-  ]) {
-    world.request = { ...requestNamed(lineage), lineages: [lineage] };
+  for (const [lineage = "", revision, expected] of [
+    [world.cluster.status?.lineage, 9, "Critical False"],
+    ["real", 8, "Critical False"],
+    ["real", 9, "none True"],
+  ] as const) {
+    world.request = requestNamed(`${lineage}-${revision}`);
+    world.restoredManifest = backupOf(lineage, revision);
     world.restoreResult = 1100;
     assert.deepEqual(
       [settled(world), world.cluster.status?.transition?.phase],
@@ -216,6 +218,7 @@ test("the restore brings a pair back whose side began under a wrong prefix", asy
   await pair.wait(1);
   assert.equal(problemOf(site)?.severity, "Critical", pair.report);
   const location = { ...site.schedule.spec.destination, key };
-  site.request = { request: "ns/r/uid", restore: { source: { location } }, lineages: ["real"] };
+  site.request = { request: "ns/r/uid", restore: { source: { location } } };
+  site.restoredManifest = backupOf("real", 9);
   await pair.assertServedBy(a);
 });

@@ -15,6 +15,15 @@ export const mutants: readonly BackupMutant[] = [
     seed: "moved-prefix",
   },
   {
+    name: "any-restore-ends-the-report",
+    breaks: "newer data is reported after a leftover EtcdRestore",
+    file: `${firstStart}/earlier-data.ts`,
+    find: "!(restoredSince && covers(restoredSince, head))",
+    put: "!restoredSince",
+    diesOf: /^an exception is reported/,
+    seed: "leftover-restore",
+  },
+  {
     name: "every-site-is-silent",
     breaks: "a cluster waits for a consent to another site's data",
     file: `${firstStart}/sites.ts`,

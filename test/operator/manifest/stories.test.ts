@@ -14,6 +14,8 @@ const stories = {
   "no-bootstrap": "a cluster without bootstrap does not start empty beside its backups",
   staging: "a copy in another Kubernetes needs a consent, deletes nothing, and replaces nothing",
   "silent-original": "a copy deletes no backup of an original that has paused for days",
+  "leftover-restore":
+    "an EtcdRestore with an old key does not hide newer data after an empty start",
   "old-consent": "a consent that stayed in Git does not act next year",
   "late-lender": "a restore that has begun gets the key of a schedule that comes later",
   "continued-line": "a site takes an earlier state of a line that it has continued unasked",

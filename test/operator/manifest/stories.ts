@@ -148,6 +148,20 @@ export const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> 
     assert.equal(stage.scene.lives.length, 4);
   },
 
+  async "leftover-restore"(stage) {
+    const schedule = scheduleTo(production, { retention: { keepLast: 30 } });
+    const owner = await established(stage, firstFiles(undefined, schedule));
+    const { key = "" } = stage.checks.storages.present.at(-1) ?? {};
+    await owner.edit("restores in place", ({ restores }) => {
+      const source = { location: { ...production, key } };
+      restores["undo"] = { mode: "InPlace", clusterRef: { name: clusterName }, source };
+    });
+    await stage.pass(1);
+    await owner.loseAndOpen(namespace, { ...atOnce, laterWave: "schedules" });
+    const { problems = [] } = owner.namespace.cluster?.status ?? {};
+    assert.match(problems[0]?.message ?? "", /restored in place to revision/);
+  },
+
   async "late-lender"(stage) {
     const schedule = scheduleTo(production, {
       encryption: { identitySecretRef: { name: "key-1" } },

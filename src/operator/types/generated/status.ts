@@ -280,8 +280,8 @@ export interface FirstStart {
    * again.
    */
   readonly settled?: readonly string[];
-  /** A restore in place has brought another cluster's data since. */
-  readonly replaced?: boolean;
+  /** The last state of another cluster that a restore in place has brought. */
+  readonly restoredSince?: DataMark;
 }
 
 /** The last result for each folder. */
@@ -790,6 +790,8 @@ export interface Transition {
   readonly restore?: LatchedRestore;
   /** The state at which the replay of the archived log ended. Set once the seed has its data. */
   readonly reached?: ReachedPoint;
+  /** Whose data is restored, and up to where. Set once the seed has its data. */
+  readonly mark?: DataMark;
   /** The EtcdRestore's spec.source, as JSON. */
   readonly requestedSource?: string;
   /** The Kubernetes that wrote the backup, if the lookup of a new cluster has found it. */

@@ -29,7 +29,11 @@ interface Served {
   isArchived?: boolean;
   /** The status must show this once the operator is at rest. */
   mustShow?: RegExp;
+  /** The newest state in the storage of a schedule that came after the start. */
+  passedOver?: Stored;
 }
+
+const earlierData = /EarlierDataFound|SearchStuck/;
 
 const stateText = (state: State | undefined): string =>
   state ? `revision ${state.revision} of ${state.life}` : "nothing";
@@ -110,6 +114,10 @@ export class Checks {
       const used = before?.[0].descent.find((it) => this.#served.get(it)?.restore === restore);
       if (used) world.fail("a used EtcdRestore never runs again", `${restore} has begun ${used}`);
       world.count("restore in place");
+      // An EtcdRestore from the files runs by itself after an empty start, and may name an old state.
+      const { passedOver } = before?.[1] ?? {};
+      if (passedOver && this.#outcomeOf(owner, from, [passedOver]) !== "Newest")
+        Object.assign(served, { passedOver, mustShow: earlierData });
     } else {
       const excuse = this.#excuse(owner, from, served);
       if (excuse === undefined) {
@@ -218,7 +226,7 @@ export class Checks {
       return "data without a site";
     }
     if (!owner.start.hasSchedules && outcome !== "Newest" && newest !== undefined) {
-      served.mustShow = /EarlierDataFound|SearchStuck/;
+      Object.assign(served, { passedOver: newest, mustShow: earlierData });
       return "a schedule after the start";
     }
     if (isElsewhere && (outcome === "Newest" || outcome === "Foreign")) {

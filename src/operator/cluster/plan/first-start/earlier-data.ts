@@ -3,7 +3,7 @@
  * restores it. See src/operator/cluster/plan/first-start/DESIGN.md#after-the-start.
  */
 
-import { type StoredHead, storageOf } from "../../../../backup/index.ts";
+import { covers, type StoredHead, storageOf } from "../../../../backup/index.ts";
 import {
   advise,
   type BackupDestination,
@@ -11,6 +11,7 @@ import {
   type EtcdCluster,
   editRemedy,
   explain,
+  type FirstStart,
   type FoundProblem,
   isClosed,
   type Remedy,
@@ -29,6 +30,7 @@ import {
   headsOf,
   lossesOf,
   ownPrefixAdvice,
+  stateText,
   unreadable,
 } from "./objections.ts";
 import { firstStartOf, isOtherSite, withSettled } from "./record.ts";
@@ -39,8 +41,31 @@ type RestoreFlags = Readonly<Record<string, string | boolean | undefined>>;
 const laterFindings = (facts: Facts): FolderFinding[] =>
   facts.life.kind === "Formed" ? findingsOf(facts) : [];
 
-const lossesIn = (facts: Facts, findings: readonly FolderFinding[]): GivenUpState[] =>
-  lossesOf(facts, headsOf(findings), firstStartOf(facts)?.data ?? {});
+/** A restore in place proves only what it covers, because it may be a leftover with an old key. */
+function lossesIn(facts: Facts, findings: readonly FolderFinding[]): GivenUpState[] {
+  const { data = {}, restoredSince } = firstStartOf(facts) ?? {};
+  const losses = lossesOf(facts, headsOf(findings), data);
+  return losses.filter(({ head }) => !(restoredSince && covers(restoredSince, head)));
+}
+
+/** What a user must know of the data that the cluster has, and what a restore would lose of it. */
+function presentData({ data, restoredSince }: FirstStart): { summary: string; loses: string } {
+  const finding = "a storage has newer or unrelated data of its name";
+  if (restoredSince)
+    return {
+      summary: `this cluster was restored in place to ${stateText(restoredSince)}, but ${finding}`,
+      loses: "all writes since that restore",
+    };
+  if (data)
+    return {
+      summary: `this cluster started from a backup, but ${finding}`,
+      loses: "all writes since the start",
+    };
+  return {
+    summary: "this cluster started empty, but a storage has earlier data of its name",
+    loses: "all writes since the empty start",
+  };
+}
 
 /** Surveys the folders of a cluster that serves, and settles each that has nothing to report. */
 export function surveyLater(facts: Facts): Plan | undefined {
@@ -69,20 +94,18 @@ export function earlierDataProblem(facts: Facts): FoundProblem | undefined {
   // If the other side has taken over, the remedy is to follow it, not to restore here.
   if (head === undefined || isClosed(facts.cluster) || competingEpoch(facts) !== undefined)
     return undefined;
-  const { time, data } = firstStartOf(facts) ?? {};
+  const start = firstStartOf(facts) ?? {};
+  const { summary, loses } = presentData(start);
   const command = ["restore", ...restoreFlags(facts.cluster, head.folder, head), "--wait"];
-  const loses = `all writes since the ${data ? "" : "empty "}start`;
   const restore = commandRemedy(sideOf(facts.cluster), command, loses);
   const first = restorePrerequisite(facts);
   const consents = losses.map((it) => it.consent);
   const accept = consentCommand(facts, consents, "the earlier data");
   return {
     reason: "EarlierDataFound",
-    severity: time === undefined ? "Warning" : "Critical",
+    severity: start.time === undefined ? "Warning" : "Critical",
     ...explain(
-      data
-        ? "this cluster started from a backup, but a storage has newer or unrelated data of its name"
-        : "this cluster started empty, but a storage has earlier data of its name",
+      summary,
       ...headLines(facts, heads),
       unmatchedValue(facts, consents),
       heads.some((it) => isOtherSite(facts, it.site)) && ownPrefixAdvice,

@@ -42,10 +42,9 @@ export function firstStartOf(facts: Facts): FirstStart | undefined {
   const { status } = facts;
   const start = status.firstStart ?? earlierRecord(facts);
   if (start === undefined) return undefined;
-  const lineages = (pastRestore(status.transition) && status.transition?.lineages) || [];
-  const hasOtherData = lineages.length > 0 && !lineages.includes(status.lineage ?? "");
-  const isReplaced = hasOtherData || (start.data === undefined && !!status.ancestors?.length);
-  return isReplaced ? { ...start, replaced: true } : start;
+  const { mark, lineages } = (pastRestore(status.transition) && status.transition) || {};
+  const isOwnData = lineages?.includes(status.lineage ?? "");
+  return mark && !isOwnData ? { ...start, restoredSince: mark } : start;
 }
 
 /** Converts what an operator before 0.17 has stored of an empty start. */
@@ -106,7 +105,7 @@ export function foldersToSurvey(facts: Facts): Folder[] {
   }
   const start = facts.life.kind === "Formed" ? firstStartOf(facts) : undefined;
   const accepted = cluster.metadata.annotations?.[annotationAcceptEmptyStart];
-  if (start === undefined || start.replaced || (accepted && accepted === status.lineage)) return [];
+  if (start === undefined || (accepted && accepted === status.lineage)) return [];
   const folders = ofSchedules();
   const source = start.data ? undefined : sourceFolder(facts);
   if (source && !folders.some((it) => it.uri === source.uri)) folders.push(source);
