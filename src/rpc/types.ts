@@ -190,7 +190,7 @@ export interface RpcServerOptions {
   readonly goAwayAfter?: readonly string[] | undefined;
   /** Set if the limits on calls and bytes hold for this server and others together. */
   readonly share?: Share | undefined;
-  /** While this is true, HTTP/2 connections pause. Call `readOn` when it may have become false. */
+  /** While this is true, HTTP/2 connections pause. Call `intake.readOn` when it may have become false. */
   readonly isBehind?: () => boolean;
   /** The requests that wait for the handlers. Above `serverHeldBytes`, new calls are refused. */
   readonly backlogBytes?: () => number;

@@ -462,7 +462,7 @@ test("a server that is behind opens no call, and then serves its connections in 
   const turn = async (): Promise<number[]> => {
     const before = calls.length;
     state.callsMax = before + 1;
-    server.readOn();
+    server.intake.readOn();
     await until("another call", () => calls.length > before);
     return calls
       .slice(before)
@@ -484,7 +484,7 @@ test("a server that has caught up spreads its paused connections over turns", as
     await until("the socket to pause", () => socket.isPaused());
   }
   state.callsMax = Number.POSITIVE_INFINITY;
-  server.readOn();
+  server.intake.readOn();
   await nextTurn();
   assert.ok(calls.length > 40 && calls.length < 80, `${calls.length} calls`);
   await until("all calls", () => calls.length === 80);
@@ -512,11 +512,11 @@ test("beyond the memory for paused sockets, a server that is behind reads on and
   await until("the socket to pause", () => socket.isPaused());
   other.request(1, "/t/Keep", Buffer.alloc(0));
   await until("the call that cannot wait", () => keep.calls.length === 2);
-  server.readOn();
+  server.intake.readOn();
   await until("the paused call", () => keep.calls.length === 3);
   const refuses = (backlogBytes: number): boolean[] => {
     state.backlogBytes = backlogBytes;
-    return [100, 60_000].map((readBytes) => server.isOverrun(readBytes));
+    return [100, 60_000].map((readBytes) => server.intake.isOverrun(readBytes));
   };
   assert.deepEqual(refuses(serverHeldBytes), [false, false]);
   assert.deepEqual(refuses(serverHeldBytes + 1), [false, true]);

@@ -12,6 +12,7 @@ import { EtcdError, type EtcdErrorCode, ProtoError } from "../../proto/index.ts"
 import {
   type MessageBytes,
   type Method,
+  queuedLength,
   Status,
   type StatusCode,
   type StreamCall,
@@ -19,7 +20,7 @@ import {
 } from "../../rpc/index.ts";
 import type { CallAccount, Member, RefusalCause } from "../../server/index.ts";
 import { type Access, openAccount, requireRoot, requireUser } from "./access.ts";
-import { logSlow, sizeOf } from "./slow-requests.ts";
+import { logSlow } from "./slow-requests.ts";
 import { Turn } from "./turn.ts";
 import type { ApiContext } from "./types.ts";
 
@@ -172,7 +173,7 @@ class UnaryTurn extends Turn {
       fail(this.call, error);
       return;
     }
-    const bytes = sizeOf(message);
+    const bytes = queuedLength(message);
     this.account.sent(bytes);
     this.call.respond(message as MessageBytes, this.receipt(bytes));
   }

@@ -5,7 +5,7 @@
 import { isTxnReadonly, type OpResult } from "../../core/mvcc/index.ts";
 import { formatMs } from "../../lib/text/duration.ts";
 import { type EtcdError, requestText, rpcpb } from "../../proto/index.ts";
-import type { MessageBytes, UnaryCall } from "../../rpc/index.ts";
+import { type MessageBytes, queuedLength, type UnaryCall } from "../../rpc/index.ts";
 import type { ApiContext } from "./types.ts";
 
 /** One request and what was answered. */
@@ -46,7 +46,7 @@ export function logSlow(ctx: ApiContext, answered: Answered): void {
     "request count": stats?.requests ?? -1,
     "request size": stats?.requestBytes ?? -1,
     "response count": stats?.responses ?? -1,
-    "response size": stats === undefined ? -1 : sizeOf(message),
+    "response size": stats === undefined ? -1 : queuedLength(message ?? []),
     "request content": stats?.text ?? "",
   });
 }
@@ -100,17 +100,10 @@ function logSlowRead(ctx: ApiContext, answered: Answered, warningApplyMs: number
     prefix: txn ? "read-only txn " : "read-only range ",
     ...userField(answered),
     request: txn ? requestText.txn(txn) : requestText.range(request as rpcpb.RangeRequest),
-    response: error === undefined ? `${counts} size:${sizeOf(message)}` : "",
+    response: error === undefined ? `${counts} size:${queuedLength(message ?? [])}` : "",
     ...(error === undefined ? {} : { error: error.message }),
   });
 }
 
 const countOf = (result: OpResult | undefined): string =>
   result?.kind === "range" ? `range_response_count:${result.kvs.length}` : "";
-
-export function sizeOf(message: MessageBytes | undefined): number {
-  if (message instanceof Uint8Array) return message.byteLength;
-  let bytes = 0;
-  for (const piece of message ?? []) bytes += piece.byteLength;
-  return bytes;
-}

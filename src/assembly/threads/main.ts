@@ -49,7 +49,7 @@ class ThreadProgram {
       },
       onNote: (note) => void this.#obey(note as NoteToThread),
       onTurn: () => {
-        this.#rpc.readOn();
+        this.#rpc.intake.readOn();
         this.#rpc.rebalance();
       },
     });

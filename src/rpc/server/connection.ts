@@ -24,6 +24,7 @@ import { PingPolicy } from "./frames/ping-policy.ts";
 import type { RequestHead } from "./frames/request-head.ts";
 import { StreamTable } from "./frames/stream-table.ts";
 import { Account, type Ledger } from "./limits/account.ts";
+import type { Intake } from "./limits/intake.ts";
 import type { RpcLimits } from "./limits/limits.ts";
 import type { Room } from "./limits/room.ts";
 import { type MethodEntry, unknownMethodMessage } from "./method-table.ts";
@@ -62,6 +63,7 @@ interface ConnectionOwner {
   readonly gzip: Gzip;
   readonly ledger: Ledger;
   readonly room: Room;
+  readonly intake: Intake;
   readonly answerBytesMax: number;
   readonly clientVersions: ClientVersions;
   readonly onHandled: ((path: string, code: StatusCode, ms: number) => void) | undefined;
@@ -73,8 +75,6 @@ interface ConnectionOwner {
   bytesReceived: number;
   bytesSent: number;
   dirty(connection: Connection): void;
-  holdsBack(connection: Connection): boolean;
-  isOverrun(readBytes: number): boolean;
   closed(connection: Connection): void;
   relieve(): void;
   makeRoom(connection: Connection): boolean;
@@ -170,7 +170,7 @@ export class Connection implements FrameTarget, CallOwner {
     if (this.dead) return;
     const socket = this.#socket;
     // A paused socket delivers a chunk only through `resume`.
-    if (!socket.isPaused() && this.server.holdsBack(this)) {
+    if (!socket.isPaused() && this.server.intake.holdsBack(this)) {
       // Back in the socket, the chunk counts against what Node reads ahead.
       socket.pause().unshift(chunk);
       return;
@@ -281,7 +281,7 @@ export class Connection implements FrameTarget, CallOwner {
    */
   get full(): boolean {
     const { concurrentStreams, calls } = this.limits;
-    if (this.streams.size >= concurrentStreams || this.server.isOverrun(this.#chunkBytes))
+    if (this.streams.size >= concurrentStreams || this.server.intake.isOverrun(this.#chunkBytes))
       return true;
     if (this.server.ledger.calls < calls) return false;
     // Making room visits all connections, and one chunk can have thousands of calls.

@@ -13,6 +13,7 @@ import type { ServerCall } from "./call.ts";
 import { ClientVersions } from "./client-versions.ts";
 import { Connection } from "./connection.ts";
 import type { Ledger } from "./limits/account.ts";
+import { Intake } from "./limits/intake.ts";
 import type { RpcLimits } from "./limits/limits.ts";
 import { defaultLimits } from "./limits/limits.ts";
 import { Room } from "./limits/room.ts";
@@ -40,12 +41,6 @@ export interface SparedCalls {
 const shedPart = 16;
 /** An open stream with its handler. */
 const openCallBytes = 4096;
-/** How much paused connections may read in one turn. Their refusals pile up until its end. */
-const resumedBytesPerTurn = 256 * 1024;
-/** What Node reads ahead for a paused socket, with the chunk that was put back. */
-const pausedSocketBytes = 192 * 1024;
-/** The calls of a smaller read are refused later, so that a modest client is served during a flood. */
-const largeReadBytes = 16 * 1024;
 const shedLogIntervalMs = 10_000;
 
 /** A new server has no listeners. The options are not validated. */
@@ -62,6 +57,7 @@ export class RpcServer {
   readonly gzip: Gzip;
   readonly ledger: Ledger = { calls: 0, queuedBytes: 0, heldBytes: 0 };
   readonly room: Room;
+  readonly intake: Intake;
   /** The whole limit on unsent bytes. `limits` has only what other threads leave of it. */
   readonly answerBytesMax: number;
   readonly clientVersions: ClientVersions = new ClientVersions();
@@ -87,11 +83,6 @@ export class RpcServer {
   /** When the warning about too many calls was last logged. */
   #shedLoggedMs = Number.NEGATIVE_INFINITY;
   readonly #share: Share | undefined;
-  readonly #isBehind: (() => boolean) | undefined;
-  readonly #backlogBytes: (() => number) | undefined;
-  /** The connections that wait for `readOn`, oldest first. */
-  readonly #heldBack = new Set<Connection>();
-  #willReadOn = false;
   #dirty: Connection[] = [];
   #closing = false;
   /** Runs when the last connection is gone during a drain. */
@@ -118,8 +109,7 @@ export class RpcServer {
     this.goAwayAfter = options.goAwayAfter;
     this.#onHttp1 = options.onHttp1;
     this.#share = options.share;
-    this.#isBehind = options.isBehind;
-    this.#backlogBytes = options.backlogBytes;
+    this.intake = new Intake(options, this.limits, this.ledger);
   }
 
   /** Rejects with the system's error (EADDRINUSE, EACCES, ...). */
@@ -169,32 +159,6 @@ export class RpcServer {
       methods: [...this.methods.values()],
       versions: this.clientVersions.all(),
     };
-  }
-
-  /** Whether no further connection may pause, because of what each paused socket keeps. */
-  get #isPauseFull(): boolean {
-    return this.#heldBack.size * pausedSocketBytes >= this.limits.serverHeldBytes;
-  }
-
-  /** While other connections cannot pause, the paused ones would otherwise never get a turn. */
-  get #mayReadOn(): boolean {
-    return this.#isPauseFull || this.#isBehind?.() !== true;
-  }
-
-  /** Lets the paused connections go on in turn, for as long as `isBehind` allows. */
-  readOn(): void {
-    if (this.#willReadOn || this.#heldBack.size === 0 || !this.#mayReadOn) return;
-    this.#willReadOn = true;
-    this.clock.soon(() => {
-      let bytes = 0;
-      for (const connection of this.#heldBack) {
-        if (bytes >= resumedBytesPerTurn || !this.#mayReadOn) break;
-        this.#heldBack.delete(connection);
-        bytes += connection.resume();
-      }
-      this.#willReadOn = false;
-      this.readOn();
-    });
   }
 
   /** Learns what the other servers leave of the shared limits, and gives up what exceeds that. */
@@ -316,28 +280,8 @@ export class RpcServer {
     this.#dirty.push(connection);
   }
 
-  /**
-   * Returns true if the connection must wait for `readOn`. Its chunk waits unparsed, because one chunk
-   * can open thousands of calls, which take many times its size.
-   */
-  holdsBack(connection: Connection): boolean {
-    if ((this.#heldBack.size === 0 && !this.#isBehind?.()) || this.#isPauseFull) return false;
-    this.#heldBack.add(connection);
-    return true;
-  }
-
-  /** Whether to refuse the calls that begin in a read of `readBytes`, because too many requests wait. */
-  isOverrun(readBytes: number): boolean {
-    if (this.#backlogBytes === undefined) return false;
-    const { serverHeldBytes, calls } = this.limits;
-    if (readBytes < largeReadBytes) return this.#backlogBytes() > 2 * serverHeldBytes;
-    // Ending other calls for these would only add to what waits.
-    if (this.#isPauseFull && this.ledger.calls >= calls) return true;
-    return this.#backlogBytes() > serverHeldBytes;
-  }
-
   closed(connection: Connection): void {
-    this.#heldBack.delete(connection);
+    this.intake.closed(connection);
     this.#connections.delete(connection);
     if (this.#connections.size === 0) this.#onEmpty?.();
   }
