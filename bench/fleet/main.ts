@@ -37,7 +37,9 @@ const rival = values.etcd ? (etcd() ?? refuse("building etcd needs Go")) : undef
 
 const textOf = (outcome: Outcome): string =>
   outcome.kind === "ended"
-    ? `ended; kills for memory: ${outcome.kills}`
+    ? outcome.kills > 0
+      ? "killed for memory"
+      : "failed"
     : `${outcome.failed} failed, ${outcome.peakMiB} MiB, ${outcome.seconds} s`;
 
 exitOnSignals();

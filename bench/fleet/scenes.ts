@@ -40,6 +40,7 @@ export interface Trial {
 }
 
 export type Outcome =
+  /** The store has ended, or a request outside the fleet has failed. */
   | { readonly kind: "ended"; readonly kills: number }
   | {
       readonly kind: "served";
@@ -84,7 +85,7 @@ async function startProxy(
 export async function play({ scene, route, program, tool, mbit }: Trial): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();
   // A proxy has a second connection for each agent.
-  const limitMiB = route === "proxy" ? Math.max(scene.limitMiB, 1024) : scene.limitMiB;
+  const limitMiB = route === "proxy" ? 2 * scene.limitMiB : scene.limitMiB;
   const group = stack.use(new MemoryGroup(limitMiB << 20));
   const threads = route === "thread" ? ["--quoin-client-threads=1"] : [];
   const limited = { ...program, command: group.wrap([...program.command, ...threads]) };
@@ -101,7 +102,9 @@ export async function play({ scene, route, program, tool, mbit }: Trial): Promis
   const flags = [`-endpoints=${endpoint}`, `-tls=${tlsFolder}`, `-mbit=${mbit}`];
   const fromMs = Date.now();
   const load = startLoad([tool, ...flags, ...fleetFlags(scene.workload, scene.agents)], stack);
-  const result = await Promise.race([finish(load), ended.then(() => undefined)]);
+  // The load generator prints why it has failed.
+  const served = finish(load).catch(() => undefined);
+  const result = await Promise.race([served, ended.then(() => undefined)]);
   if (result === undefined) return { kind: "ended", kills: group.kills() };
   return {
     kind: "served",

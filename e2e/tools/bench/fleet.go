@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -49,9 +50,10 @@ type fleet struct {
 
 type agent struct {
 	*worker
-	client               *clientv3.Client
-	events               clientv3.WatchChan
-	hasCalled, wasCutOff atomic.Bool
+	client                 *clientv3.Client
+	events                 clientv3.WatchChan
+	conn                   atomic.Pointer[agentConn]
+	wasAnswered, wasCutOff atomic.Bool
 	// isDeaf holds the reads of its connection back, until hears is closed.
 	isDeaf atomic.Bool
 	hears  chan struct{}
@@ -80,12 +82,16 @@ func (l *link) carry(bytes int) {
 
 type agentConn struct {
 	net.Conn
-	agent *agent
-	link  *link
+	agent     *agent
+	link      *link
+	hasCalled atomic.Bool
 }
 
-func (c agentConn) Read(p []byte) (int, error) {
+func (c *agentConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	if err != nil && !errors.Is(err, net.ErrClosed) && c.hasCalled.Load() {
+		c.agent.wasCutOff.Store(true)
+	}
 	if c.agent.isDeaf.Load() {
 		<-c.agent.hears
 	}
@@ -139,7 +145,11 @@ func each(agents []*agent, step func(a *agent) error) {
 func (f *fleet) connect(a *agent) (err error) {
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-		return agentConn{conn, a, &f.link}, err
+		if err != nil {
+			return nil, err
+		}
+		a.conn.Store(&agentConn{Conn: conn, agent: a, link: &f.link})
+		return a.conn.Load(), nil
 	}
 	a.client, err = clientv3.New(clientv3.Config{
 		Endpoints: []string{f.b.endpoint(a.index)}, TLS: f.b.tls, Logger: zap.NewNop(),
@@ -229,7 +239,7 @@ func (f *fleet) silent() error {
 	}
 	wg.Wait()
 	now, err := writer.Get(f.ctx, configPrefix)
-	if err = errors.Join(append(errs, err)...); err != nil {
+	if err = cmp.Or(append(errs, err)...); err != nil {
 		return err
 	}
 	each(f.agents[:min(returningAgents, len(f.agents))], func(a *agent) error {
@@ -239,16 +249,21 @@ func (f *fleet) silent() error {
 	return nil
 }
 
-// HandleRPC notices the first call. Until then, a client gives up a dial by itself if the link is slow.
+// HandleRPC notices the first call and the first answer.
 func (a *agent) HandleRPC(_ context.Context, event stats.RPCStats) {
-	if _, isSent := event.(*stats.OutHeader); isSent {
-		a.hasCalled.Store(true)
+	switch event.(type) {
+	case *stats.OutHeader:
+		a.conn.Load().hasCalled.Store(true)
+	case *stats.InHeader:
+		a.wasAnswered.Store(true)
 	}
 }
 
 // HandleConn notices a new connection. etcd's client hides a lost one by trying again.
+// Before the first answer, only Read can tell who has closed: at the deadline of its dial, gRPC may
+// close a connection by itself, and still begin a call on it.
 func (a *agent) HandleConn(_ context.Context, event stats.ConnStats) {
-	if _, isBegin := event.(*stats.ConnBegin); isBegin && a.hasCalled.Load() {
+	if _, isBegin := event.(*stats.ConnBegin); isBegin && a.wasAnswered.Load() {
 		a.wasCutOff.Store(true)
 	}
 }
