@@ -86,7 +86,7 @@ export async function play({ scene, route, program, tool, mbit }: Trial): Promis
   await using stack = new AsyncDisposableStack();
   // A proxy has a second connection for each agent.
   const limitMiB = route === "proxy" ? 2 * scene.limitMiB : scene.limitMiB;
-  const group = stack.use(new MemoryGroup(limitMiB << 20));
+  const group = stack.use(new MemoryGroup(limitMiB * 2 ** 20));
   const threads = route === "thread" ? ["--quoin-client-threads=1"] : [];
   const limited = { ...program, command: group.wrap([...program.command, ...threads]) };
   const secure = await createCluster(limited, 1, "tls", stack);
