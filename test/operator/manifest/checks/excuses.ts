@@ -36,6 +36,8 @@ export function excusesOf(
   const folder = source.location?.s3 && owner.storageAt(source.location);
   const isUnreported = folder !== undefined && !storages.includes(folder);
   const hasUnreportedData = isUnreported && checks.storages.restorable([folder]).length > 0;
+  const hasOnlySafetyBackups =
+    newest !== undefined && checks.named(owner).every((it) => it.isSafety);
   const excuses: Record<string, Excuse> = {
     // The status cannot always tell that nothing was written after a key, a target or a move.
     "a leftover source with the newest state": {
@@ -61,7 +63,13 @@ export function excusesOf(
       outcomes: ["Newest", "Older", "Empty", "Foreign", "Waits"],
       holds: () => hasUnreportedData,
     },
-    // For the same reason, the status cannot tell whether that data can be restored. It says "at best".
+    // A safety backup is no backup of the schedule, so the schedule's status lacks it.
+    "only safety backups": {
+      told: /^(Empty|Waits) (NothingStored|NewDestination)$/,
+      outcomes: ["Newest", "Waits"],
+      holds: () => hasOnlySafetyBackups,
+    },
+    // The status cannot tell whether the data of a location without a schedule can be restored. It says "at best".
     "a wait for a location without a schedule": {
       told: /^Older LeftoverSource$/,
       outcomes: ["Waits"],
