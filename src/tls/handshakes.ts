@@ -10,6 +10,8 @@ const runningBytesMax = 32 * MiB;
 export const grownBytesMax: number = 56 * MiB;
 /** The same for the hellos of those that wait. */
 export const waitingBytesMax: number = 16 * MiB;
+/** A handshake takes about a millisecond. Hundreds in one turn would leave no time for the connected clients. */
+export const beginsPerTurn = 8;
 /**
  * Age is counted in ticks, because the loop reads its sockets between two of them.
  * So a client does not grow old while this thread is too busy to read its answer.
@@ -78,15 +80,16 @@ class Room {
 }
 
 export class Handshakes {
-  readonly #clock: Pick<Clock, "after">;
+  readonly #clock: Pick<Clock, "after" | "soon">;
   readonly #running = new Room((it) => runningBytesOf(it.bytesRead()));
   readonly #waiting = new Room((it) => it.bytesRead());
   #tick = 0;
   #isTicking = false;
+  #begunInTurn = 0;
   /** The bytes of slow handshakes that failed, less those that succeeded, since the room was last empty. */
   #stalledBytes = 0;
 
-  constructor(clock: Pick<Clock, "after">) {
+  constructor(clock: Pick<Clock, "after" | "soon">) {
     this.#clock = clock;
   }
 
@@ -120,11 +123,18 @@ export class Handshakes {
 
   #admit(): void {
     for (const handshake of this.#waiting.places.keys()) {
-      if (!this.#makeRoom()) return;
+      if (this.#begunInTurn === beginsPerTurn || !this.#makeRoom()) return;
+      if (this.#begunInTurn++ === 0) this.#clock.soon(() => this.#endTurn());
       this.#waiting.remove(handshake);
       this.#running.add(handshake, this.#tick);
       handshake.begin();
     }
+  }
+
+  #endTurn(): void {
+    this.#begunInTurn = 0;
+    this.#admit();
+    this.#keepTicking();
   }
 
   /** Drops the oldest handshakes, if they have had their time. */

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  beginsPerTurn,
   floodGraceTicks,
   grownBytesMax,
   type Handshake,
@@ -31,7 +32,15 @@ class Client implements Handshake {
 
 function setUp() {
   let due: (() => void) | undefined;
+  const atEndOfTurn: (() => void)[] = [];
+  const endTurn = (): void => {
+    for (const run of atEndOfTurn.splice(0)) run();
+  };
+  const settle = (): void => {
+    while (atEndOfTurn.length > 0) endTurn();
+  };
   const queue = new Handshakes({
+    soon: (f) => void atEndOfTurn.push(f),
     after: (_ms, f) => {
       due = f;
       return () => undefined;
@@ -39,23 +48,38 @@ function setUp() {
   });
   const clients: Client[] = [];
   const those = (state: Client["state"]): Client[] => clients.filter((it) => it.state === state);
-  const arrive = (count: number): void => {
+  const arriveInOneTurn = (count: number): void => {
     const from = clients.length;
     for (let i = 0; i < count; i++) clients.push(new Client());
     for (const client of clients.slice(from)) queue.add(client);
   };
+  const arrive = (count: number): void => {
+    arriveInOneTurn(count);
+    settle();
+  };
   const end = (client: Client, outcome: "trusted" | "failed" = "trusted"): void => {
     client.state = "ended";
     queue.remove(client, outcome);
+    settle();
   };
   const tick = (): void => {
     for (const client of those("running")) client.ticks++;
     const run = due;
     due = undefined;
     run?.();
+    settle();
   };
-  return { clients, those, arrive, end, tick, isTicking: () => due !== undefined };
+  const isTicking = (): boolean => due !== undefined;
+  return { clients, those, arrive, arriveInOneTurn, endTurn, end, tick, isTicking };
 }
+
+test("a burst of handshakes is spread over many turns", () => {
+  const { those, arriveInOneTurn, endTurn } = setUp();
+  arriveInOneTurn(100);
+  assert.equal(those("running").length, beginsPerTurn);
+  endTurn();
+  assert.equal(those("running").length, 2 * beginsPerTurn);
+});
 
 test("a burst of clients that answer within two seconds loses none", () => {
   const { those, arrive, end, tick, isTicking } = setUp();
