@@ -38,6 +38,8 @@ export class Client {
   readonly capped: Flow;
   readonly writes: Held;
   readonly waiting: Held;
+  /** True until its first request has run or was queued. */
+  isNew = true;
   /** By how much its recent writes exceeded their count, on average. It can be negative. */
   unforeseenMs = 0;
   /** The prefix of its last request, and the rows that it is counted in. */

@@ -66,6 +66,7 @@ export class TurnShare {
       return;
     }
     const { countedMs } = account;
+    account.client.isNew = false;
     const tookMs = this.#measure(account, work, nowMs ?? this.#clock.nowMs());
     if (!this.#isFair) return;
     this.#directMs += Math.max(tookMs, workMs.request);
@@ -83,8 +84,10 @@ export class TurnShare {
       this.#clock.soon(() => this.run(account, run));
       return;
     }
-    const flow = account.client.short;
-    const costMs = workMs.request;
+    const { client } = account;
+    const flow = client.short;
+    const costMs = client.isNew ? workMs.firstRequest : workMs.request;
+    client.isNew = false;
     this.#queue.push(flow, { flow, account, run, costMs, afterRound: 0, next: undefined });
     this.#schedule();
   }
