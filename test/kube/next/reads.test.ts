@@ -19,12 +19,12 @@ import {
   missingTools,
   startApiServer,
 } from "../../../rigs/kube/api-server.ts";
+import { listPage, openWatch, startCounting } from "../../../rigs/kube/requests.ts";
 import { createMembers, type Member, programNamed } from "../../../rigs/members/member.ts";
 import { Hopeless, until } from "../../../rigs/until.ts";
 import { type KubeApi, orUndefined, type Resource } from "../../../src/operator/runtime/index.ts";
 import { resource as defineResource } from "../../../src/operator/runtime/resource.ts";
 import type { KubeObject } from "../../../src/operator/types/index.ts";
-import { listPage, openWatch, startCounting } from "./requests.ts";
 
 /** Kubernetes itself neither reads nor writes these, so their metrics count only the tests' requests. */
 const podTemplates = defineResource("v1", "PodTemplate", "podtemplates");

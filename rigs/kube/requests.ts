@@ -4,10 +4,10 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { type ApiServer, admin } from "../../../rigs/kube/api-server.ts";
-import type { Resource, WatchEvent } from "../../../src/operator/runtime/index.ts";
-import { resourcePath } from "../../../src/operator/runtime/resource.ts";
-import type { KubeObject } from "../../../src/operator/types/index.ts";
+import type { Resource, WatchEvent } from "../../src/operator/runtime/index.ts";
+import { resourcePath } from "../../src/operator/runtime/resource.ts";
+import type { KubeObject } from "../../src/operator/types/index.ts";
+import { type ApiServer, admin } from "./api-server.ts";
 
 type Labels = Readonly<Record<string, string>>;
 type Query = Readonly<Record<string, string>>;
