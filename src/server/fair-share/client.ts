@@ -38,7 +38,7 @@ export class Client {
   readonly capped: Flow;
   readonly writes: Held;
   readonly waiting: Held;
-  /** True until its first request has run or was queued. */
+  /** True until its first call. */
   isNew = true;
   /** By how much its recent writes exceeded their count, on average. It can be negative. */
   unforeseenMs = 0;
@@ -99,6 +99,8 @@ export interface AnswerTurn {
 
 /** Counts what one call takes. As a `Caller`, it also tells the server whose share to use. */
 export class CallAccount implements Caller {
+  /** Whether it is its connection's first call. */
+  isFirst = false;
   readonly client: Client;
   prefix = "";
   meter: Meter | undefined;

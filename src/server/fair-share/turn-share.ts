@@ -15,6 +15,10 @@ import { workMs } from "./work.ts";
 
 /** Clients' work that one turn takes from the queue. Twice as much may run as it arrives. */
 const defaultTurnMs = 4;
+/** The most that a connection's first call is expected to cost, and that it adds to that expectation. */
+const firstCallMsMax = 1;
+/** The share of that expectation which outlasts a round. */
+const firstCallsKept = 0.9;
 
 interface Work extends FairJob {
   readonly flow: Flow;
@@ -35,6 +39,8 @@ export class TurnShare {
   #directMs = 0;
   /** The number of the round that is running, or else of the last one. */
   #round = 0;
+  /** What the first calls of connections have counted in the last rounds. */
+  #firstCallsMs = 0;
   #isScheduled = false;
   /** Work is being measured. What it starts runs at once, as a part of it. */
   #isRunning = false;
@@ -66,7 +72,7 @@ export class TurnShare {
       return;
     }
     const { countedMs } = account;
-    account.client.isNew = false;
+    this.#noteCall(account);
     const tookMs = this.#measure(account, work, nowMs ?? this.#clock.nowMs());
     if (!this.#isFair) return;
     this.#directMs += Math.max(tookMs, workMs.request);
@@ -84,10 +90,10 @@ export class TurnShare {
       this.#clock.soon(() => this.run(account, run));
       return;
     }
-    const { client } = account;
-    const flow = client.short;
-    const costMs = client.isNew ? workMs.firstRequest : workMs.request;
-    client.isNew = false;
+    const flow = account.client.short;
+    const expectedMs = account.client.isNew ? Math.min(this.#firstCallsMs, firstCallMsMax) : 0;
+    const costMs = workMs.request + expectedMs;
+    this.#noteCall(account);
     this.#queue.push(flow, { flow, account, run, costMs, afterRound: 0, next: undefined });
     this.#schedule();
   }
@@ -111,6 +117,12 @@ export class TurnShare {
     for (const { run } of this.#queue.remove(({ account }) => account?.ended === true)) run();
   }
 
+  #noteCall(account: CallAccount): void {
+    if (!account.client.isNew) return;
+    account.client.isNew = false;
+    account.isFirst = true;
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -121,6 +133,7 @@ export class TurnShare {
     const queue = this.#queue;
     const round = ++this.#round;
     this.#directMs = 0;
+    this.#firstCallsMs *= firstCallsKept;
     let nowMs = this.#clock.nowMs();
     for (let spentMs = 0; spentMs < this.#turnMs;) {
       const work = queue.head;
@@ -130,8 +143,9 @@ export class TurnShare {
       const countedMs = account?.countedMs ?? 0;
       const tookMs = this.#measure(account, work.run, nowMs);
       // Long work has paid for its keys and bytes by its slices.
-      if (flow === account?.client.short) queue.correct(flow, account.countedMs - countedMs);
-      spentMs += Math.max(tookMs, work.costMs);
+      const isSmall = flow === account?.client.short;
+      if (isSmall) queue.correct(flow, account.countedMs - countedMs);
+      spentMs += Math.max(tookMs, isSmall ? workMs.request : work.costMs);
       nowMs += tookMs;
     }
     // The queue lets one flow's jobs follow each other up to a counted cost, and calls that a run. If
@@ -142,6 +156,7 @@ export class TurnShare {
   }
 
   #measure(account: CallAccount | undefined, work: () => void, begunMs: number): number {
+    const countedMs = account?.countedMs ?? 0;
     this.#isRunning = true;
     try {
       work();
@@ -150,6 +165,8 @@ export class TurnShare {
     }
     const tookMs = this.#clock.nowMs() - begunMs;
     account?.worked(tookMs);
+    if (account?.isFirst && countedMs < firstCallMsMax)
+      this.#firstCallsMs += Math.min(account.countedMs, firstCallMsMax) - countedMs;
     return tookMs;
   }
 }

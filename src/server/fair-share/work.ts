@@ -4,8 +4,6 @@
  */
 export const workMs = {
   request: 0.01,
-  /** A connection's first request, with its handshake. */
-  firstRequest: 1,
   byte: 2e-6,
   key: 0.001,
   event: 0.0002,
