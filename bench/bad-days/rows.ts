@@ -188,6 +188,7 @@ export const rows: readonly Row[] = [
   each("is heard by no peer", either, { kind: "oneWayLinks", blocked: "outbound" }),
   each("paused", either, { kind: "pause" }),
   each("paused for 0.7 s in 2", ["leader"], { kind: "pause", stutter: { onMs: 700, offMs: 1300 } }),
+  each("throttled to 10 % of a core", either, { kind: "throttle", coreShare: 0.1 }),
   each("throttled to 2 % of a core", either, { kind: "throttle", coreShare: 0.02 }),
   each("overload by 12,000 puts at once", ["all"], {
     kind: "flood",
