@@ -2168,7 +2168,11 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                       items: {type: string}
-                    restoredSince: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "The last state of another cluster that a restore in place has brought."}
+                    restoredSince:
+                      description: The last four states of other clusters that restores in place have brought.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 guard:
                   description: What the search for earlier data of this name has found. Absent once every folder is settled, and a schedule has stored in each that has data.
                   type: object

@@ -116,6 +116,21 @@ test("earlier data is Critical until it is restored", () => {
   }
 });
 
+test("of two unrelated states, none is offered twice, and a restore without a mark is named", () => {
+  const { world, jobs } = corrected();
+  const other = backupOf("other", 5);
+  jobs.answer = () => [...found, { ...markOf(other), history: "second" }];
+  const steps = [undefined, backupOf("real", 9), other].map((restored, step) => {
+    run(world);
+    world.request = requestNamed(`step-${step}`);
+    world.restoredManifest = restored;
+    world.restoreResult = 1100;
+    run(world);
+    return /cannot tell|--history=\w+/.exec(problemOf(world)?.message ?? "")?.[0];
+  });
+  assert.deepEqual(steps, ["cannot tell", "--history=second", undefined]);
+});
+
 test("a search whose pod is refused says why, and the cluster stays Ready", () => {
   const { world, jobs } = corrected();
   jobs.answer = () => "exceeded quota";

@@ -280,8 +280,8 @@ export interface FirstStart {
    * again.
    */
   readonly settled?: readonly string[];
-  /** The last state of another cluster that a restore in place has brought. */
-  readonly restoredSince?: DataMark;
+  /** The last four states of other clusters that restores in place have brought. */
+  readonly restoredSince?: readonly DataMark[];
 }
 
 /** The last result for each folder. */

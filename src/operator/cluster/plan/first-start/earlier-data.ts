@@ -11,9 +11,9 @@ import {
   type EtcdCluster,
   editRemedy,
   explain,
-  type FirstStart,
   type FoundProblem,
   isClosed,
+  pastRestore,
   type Remedy,
   restoreObstacle,
   sideOf,
@@ -43,20 +43,27 @@ const laterFindings = (facts: Facts): FolderFinding[] =>
 
 /** A restore in place proves only what it covers, because it may be a leftover with an old key. */
 function lossesIn(facts: Facts, findings: readonly FolderFinding[]): GivenUpState[] {
-  const { data = {}, restoredSince } = firstStartOf(facts) ?? {};
+  const { data = {}, restoredSince = [] } = firstStartOf(facts) ?? {};
   const losses = lossesOf(facts, headsOf(findings), data);
-  return losses.filter(({ head }) => !(restoredSince && covers(restoredSince, head)));
+  return losses.filter(({ head }) => !restoredSince.some((it) => covers(it, head)));
 }
 
 /** What a user must know of the data that the cluster has, and what a restore would lose of it. */
-function presentData({ data, restoredSince }: FirstStart): { summary: string; loses: string } {
+function presentData(facts: Facts): { summary: string; loses: string } {
+  const { restores = [], transition } = facts.status;
   const finding = "a storage has newer or unrelated data of its name";
-  if (restoredSince)
+  const isLatest = pastRestore(transition) !== undefined;
+  if (isLatest || restores.length > 0) {
+    // A file without a manifest has no mark, and neither has a restore whose report was lost.
+    const mark = isLatest ? transition?.mark : undefined;
     return {
-      summary: `this cluster was restored in place to ${stateText(restoredSince)}, but ${finding}`,
+      summary: mark
+        ? `this cluster was restored in place to ${stateText(mark)}, but ${finding}`
+        : "this cluster was restored in place, and the operator cannot tell whether it has all stored data of its name",
       loses: "all writes since that restore",
     };
-  if (data)
+  }
+  if (firstStartOf(facts)?.data)
     return {
       summary: `this cluster started from a backup, but ${finding}`,
       loses: "all writes since the start",
@@ -94,8 +101,7 @@ export function earlierDataProblem(facts: Facts): FoundProblem | undefined {
   // If the other side has taken over, the remedy is to follow it, not to restore here.
   if (head === undefined || isClosed(facts.cluster) || competingEpoch(facts) !== undefined)
     return undefined;
-  const start = firstStartOf(facts) ?? {};
-  const { summary, loses } = presentData(start);
+  const { summary, loses } = presentData(facts);
   const command = ["restore", ...restoreFlags(facts.cluster, head.folder, head), "--wait"];
   const restore = commandRemedy(sideOf(facts.cluster), command, loses);
   const first = restorePrerequisite(facts);
@@ -103,7 +109,7 @@ export function earlierDataProblem(facts: Facts): FoundProblem | undefined {
   const accept = consentCommand(facts, consents, "the earlier data");
   return {
     reason: "EarlierDataFound",
-    severity: start.time === undefined ? "Warning" : "Critical",
+    severity: firstStartOf(facts)?.time === undefined ? "Warning" : "Critical",
     ...explain(
       summary,
       ...headLines(facts, heads),

@@ -3,6 +3,7 @@
  * src/operator/cluster/plan/first-start/DESIGN.md#after-the-start.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import {
   annotationAcceptEmptyStart,
   type EtcdClusterStatus,
@@ -23,6 +24,7 @@ import type { Plan } from "../types.ts";
 
 /** A folder that drops out of the list is only surveyed once more. */
 const settledMax = 32;
+const restoredMax = 4;
 
 /** Whether the first member has yet to get its --initial-cluster. Until then it cannot serve. */
 export function isBeforeStart({ life, members }: Facts): boolean {
@@ -44,7 +46,9 @@ export function firstStartOf(facts: Facts): FirstStart | undefined {
   if (start === undefined) return undefined;
   const { mark, lineages } = (pastRestore(status.transition) && status.transition) || {};
   const isOwnData = lineages?.includes(status.lineage ?? "");
-  return mark && !isOwnData ? { ...start, restoredSince: mark } : start;
+  if (mark === undefined || isOwnData) return start;
+  const earlier = (start.restoredSince ?? []).filter((it) => !isDeepStrictEqual(it, mark));
+  return { ...start, restoredSince: [...earlier, mark].slice(-restoredMax) };
 }
 
 /** Converts what an operator before 0.17 has stored of an empty start. */
