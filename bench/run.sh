@@ -13,6 +13,7 @@
 #   run.sh archive [FLAGS]  what continuous backup costs, and the rate of a replay (bench/archive.ts)
 #   run.sh undo [FLAGS]     time and memory of diff, undo and du (bench/undo.ts)
 #   run.sh heavy [FLAGS]    waits during heavy operations, beside etcd (bench/heavy.ts)
+#   run.sh breadth [FLAGS]  many kinds of operations, small and large, beside etcd (bench/breadth/main.ts)
 #   run.sh sick [FLAGS]     a member with a hung or slow disk, beside etcd (bench/sick/main.ts)
 #   run.sh bad-days [FLAGS] clients during many kinds of trouble, beside etcd (bench/bad-days/main.ts)
 #   run.sh noisy [FLAGS]    a quiet client beside an abusive one, beside etcd (bench/noisy/main.ts)
@@ -38,7 +39,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 node=node_modules/.bin/node
 [ "${1:-}" != tls ] || set -- --only TLS "${@:2}"
 [ "${1:-}" != operator ] || bash e2e/tools/build.sh etcd k8s >/dev/null
-case "${1:-}" in everyday | sick | bad-days | noisy | fleet) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
+case "${1:-}" in everyday | sick | bad-days | noisy | fleet | breadth) exec $node "bench/$1/main.ts" "${@:2}" ;; esac
 case "${1:-}" in costs | old-age | threads | backup | jobs | archive | undo | heavy | sizing | memory | operator | summary) exec $node "bench/$1.ts" "${@:2}" ;; esac
 case "${1:-}" in disaster | losses | promotion | recovery | switchover | waits) exec $node "e2e/timings/$1.ts" "${@:2}" ;; esac
 $node bench/run.ts "$@"

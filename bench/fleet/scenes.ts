@@ -1,12 +1,10 @@
 // Plays one scene of e2e/tools/bench/fleet.go on one store, with TLS and a memory limit.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { join } from "node:path";
 import { finish, fleetFlags, startLoad } from "../../rigs/load.ts";
 import { MemoryGroup } from "../../rigs/machine/cgroups.ts";
+import { startProxy } from "../../rigs/members/grpc-proxy.ts";
 import type { Program } from "../../rigs/members/member.ts";
-import { freePorts } from "../../rigs/network/free-ports.ts";
 import { createCluster } from "../cluster.ts";
 import { memoryBytesOf } from "../processes.ts";
 
@@ -57,29 +55,19 @@ interface Front {
 }
 
 /** The proxy has TLS towards its clients. Its member is plain, because a proxy's certificate must name no user. */
-async function startProxy(
+async function startSecureProxy(
   command: readonly string[],
   upstream: string,
   tlsFolder: string,
   stack: AsyncDisposableStack,
 ): Promise<Front> {
-  const [port] = await freePorts(1);
-  const [file = "", ...words] = command;
   const flags = [
-    `--endpoints=${upstream}`,
-    `--listen-addr=127.0.0.1:${port}`,
-    `--data-dir=${join(tlsFolder, "proxy")}`,
     `--cert-file=${join(tlsFolder, "cert.pem")}`,
     `--key-file=${join(tlsFolder, "key.pem")}`,
     `--trusted-ca-file=${join(tlsFolder, "ca.pem")}`,
   ];
-  const child = spawn(file, [...words, "grpc-proxy", "start", ...flags], { stdio: "ignore" });
-  const ended = once(child, "exit");
-  stack.defer(async () => {
-    child.kill("SIGKILL");
-    await ended;
-  });
-  return { endpoint: `https://127.0.0.1:${port}`, pid: child.pid!, ended };
+  const { address, pid, ended } = await startProxy(command, upstream, tlsFolder, flags, stack);
+  return { endpoint: `https://${address}`, pid, ended };
 }
 
 export async function play({ scene, route, program, tool, mbit }: Trial): Promise<Outcome> {
@@ -97,7 +85,7 @@ export async function play({ scene, route, program, tool, mbit }: Trial): Promis
   await member.ready();
   const { endpoint, pid, ended }: Front =
     route === "proxy"
-      ? await startProxy(limited.command, member.endpoint, tlsFolder, stack)
+      ? await startSecureProxy(limited.command, member.endpoint, tlsFolder, stack)
       : { endpoint: member.endpoint, pid: member.pid!, ended: member.ended() };
   const flags = [`-endpoints=${endpoint}`, `-tls=${tlsFolder}`, `-mbit=${mbit}`];
   const fromMs = Date.now();

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"flag"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -11,6 +12,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
+
+var shuffles = flag.Bool("shuffle", false, "write missing keys in a random order")
 
 func init() {
 	register("put", workload{"put of one key of -key-space, drawn uniformly", preparePut})
@@ -70,6 +73,11 @@ func (b *bench) fillWith(ctx context.Context, prefix string, count, valueSize in
 		return err
 	}
 	per := max(1, min(100, 100_000/max(1, valueSize)))
+	numberAt := func(place int) int { return place }
+	if *shuffles {
+		order := rand.New(rand.NewPCG(b.seed, 0)).Perm(count)
+		numberAt = func(place int) int { return order[place] }
+	}
 	var next atomic.Int64
 	var wg sync.WaitGroup
 	failures := make(chan error, 16)
@@ -80,7 +88,8 @@ func (b *bench) fillWith(ctx context.Context, prefix string, count, valueSize in
 			for {
 				to := int(next.Add(int64(per)))
 				var ops []clientv3.Op
-				for n := to - per; n < min(to, count); n++ {
+				for place := to - per; place < min(to, count); place++ {
+					n := numberAt(place)
 					ops = append(ops, clientv3.OpPut(keyOf(prefix, n), valueOf(random, n)))
 				}
 				if len(ops) == 0 {
