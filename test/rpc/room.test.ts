@@ -293,6 +293,19 @@ test("a client gets more time while others use the link", () => {
   }
 });
 
+test("a client is not closed while a slow one on its link pauses too", () => {
+  const { clock, room, isClosed } = contested();
+  const other = new Place(room, { peer: { address: "other" } }, false);
+  room.take(other, 4 * MiB);
+  other.sent(0);
+  pass(clock, 2000);
+  other.sent(64 * KiB);
+  pass(clock, 7000);
+  assert(!isClosed());
+  pass(clock, 2000);
+  assert(isClosed());
+});
+
 test("a client cannot keep a large answer unread by taking small ones", () => {
   const { clock, room, holder, isClosed } = contested();
   for (let passedMs = 0; passedMs < stallMs + 500; passedMs += stepMs) {

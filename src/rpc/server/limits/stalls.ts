@@ -24,8 +24,8 @@ export class Stalls {
   /** How late all ticks have been. No client could take anything while this thread stood still. */
   #pausedMs = 0;
   #tickDueMs = Number.POSITIVE_INFINITY;
-  /** When a client last made progress in the room's main part. */
-  #movedMs = Number.NEGATIVE_INFINITY;
+  /** Until when a client that has made progress in the room's main part counts as reading. */
+  #sharedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -49,7 +49,8 @@ export class Stalls {
     line.takenBytes += bytes;
     if (line.takenBytes < progressBytes) return;
     this.#progressed(line);
-    if (place.part === "main") this.#movedMs = line.movedMs;
+    if (place.part === "main")
+      this.#sharedUntilMs = Math.max(this.#sharedUntilMs, line.movedMs + pauseMsMax(line));
   }
 
   delete(place: Place): void {
@@ -101,12 +102,14 @@ export class Stalls {
     line.movedMs = nowMs;
   }
 
-  #isStalled({ movedMs, longestPauseMs }: Line): boolean {
+  #isStalled(line: Line): boolean {
     const nowMs = this.#nowMs;
-    const ownMs = Math.max(stallMs, Math.min(slowStallMs, pauseFactor * longestPauseMs));
-    return nowMs - movedMs >= (nowMs - this.#movedMs < stallMs ? sharedStallMs : ownMs);
+    return nowMs - line.movedMs >= (nowMs < this.#sharedUntilMs ? sharedStallMs : pauseMsMax(line));
   }
 }
+
+const pauseMsMax = ({ longestPauseMs }: Line): number =>
+  Math.max(stallMs, Math.min(slowStallMs, pauseFactor * longestPauseMs));
 
 /** A client cannot keep a large answer unread by taking small ones. */
 const counts = ({ part, line }: Place): boolean => part === "main" || line?.offered.main === 0;
