@@ -4,7 +4,6 @@
  */
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor.js";
-import protojson from "protobufjs/ext/protojson.js";
 import { messageOf } from "../lib/caught.ts";
 import { fromJson } from "./from-json.ts";
 import { reflected } from "./gen/reflected.ts";
@@ -21,10 +20,10 @@ export interface ServiceMethod {
   readonly isServerStream: boolean;
   /** A request from proto3's JSON, unknown members ignored. Throws ProtoError. */
   toWire(json: string): Uint8Array;
-  /** A response as JSON with the fields' names of the .proto, zeros left out. Throws ProtoError. */
-  toJson(message: Uint8Array): string;
-  /** The same in pieces of about `jsonPieceBytes`, some of them empty: none takes long. Throws ProtoError. */
-  toJsonPieces(message: Uint8Array): Generator<string>;
+  /** A response, in parts, as JSON with the fields' names of the .proto, zeros left out. Throws ProtoError. */
+  toJson(parts: readonly Uint8Array[]): string;
+  /** The same in pieces of about 64 KiB, some of them empty: none takes long. Throws ProtoError. */
+  toJsonPieces(parts: readonly Uint8Array[]): Generator<string>;
 }
 
 /** A .proto file as grpc.reflection gives it. */
@@ -35,48 +34,36 @@ export interface ReflectedFile {
   readonly dependencies: readonly string[];
 }
 
-/** Accepts a field by both its names. */
-const accepting = protobuf.Root.fromJSON(reflected);
-accepting.resolveAll();
-/** Names fields as the .proto does, which is what etcd's gateway answers with. */
-const answering = protobuf.Root.fromJSON(reflected);
-answering.resolveAll();
-for (const type of typesOf(answering)) {
-  for (const field of type.fieldsArray) {
-    Object.defineProperty(field, "jsonName", { value: field.name });
-  }
-}
+const root = protobuf.Root.fromJSON(reflected);
+root.resolveAll();
 
 /** All methods of all services. */
-export const serviceMethods: readonly ServiceMethod[] = servicesOf(accepting).flatMap((service) =>
+export const serviceMethods: readonly ServiceMethod[] = servicesOf(root).flatMap((service) =>
   service.methodsArray.map((method): ServiceMethod => {
     const request = method.resolvedRequestType as protobuf.Type;
-    const response = answering.lookupType((method.resolvedResponseType as protobuf.Type).fullName);
+    const response = method.resolvedResponseType as protobuf.Type;
     return {
       path: `/${service.fullName.slice(1)}/${method.name}`,
       httpPaths: httpPathsOf(method),
       isClientStream: method.requestStream === true,
       isServerStream: method.responseStream === true,
       toWire: (json) => translated(() => request.encode(fromJson(request, json)).finish()),
-      toJson: (message) =>
-        translated(() => protojson.toJsonString(response, response.decode(message))),
-      toJsonPieces: (message) => translatedPieces(jsonPieces(response, message)),
+      toJson: (parts) => [...jsonPieces(response, parts)].join(""),
+      toJsonPieces: (parts) => jsonPieces(response, parts),
     };
   }),
 );
 
 /** Full names of all services. */
-export const serviceNames: readonly string[] = servicesOf(accepting).map((s) =>
-  s.fullName.slice(1),
-);
+export const serviceNames: readonly string[] = servicesOf(root).map((s) => s.fullName.slice(1));
 
 /** Files by the full names of what they define: services, methods, messages, fields, enums. */
 export function reflectedFiles(): ReadonlyMap<string, ReflectedFile> {
-  const { file } = accepting.toDescriptor("proto3");
+  const { file } = root.toDescriptor("proto3");
   const out = new Map<string, ReflectedFile>();
   for (const one of file) {
     const packageName = one.package ?? "";
-    const namespace = accepting.lookup(packageName) as protobuf.Namespace;
+    const namespace = root.lookup(packageName) as protobuf.Namespace;
     const dependencies = [...packagesUsed(namespace)].map((name) => fileName(name));
     const name = fileName(packageName);
     const whole = descriptor.FileDescriptorProto.fromObject({ ...one, name });
@@ -143,14 +130,6 @@ function httpPathsOf(method: protobuf.Method): string[] {
     const path: unknown = options[key];
     return typeof path === "string" ? [path] : [];
   });
-}
-
-function* translatedPieces(pieces: Generator<string>): Generator<string> {
-  for (;;) {
-    const { value, done } = translated(() => pieces.next());
-    if (done === true) return;
-    yield value;
-  }
 }
 
 function translated<T>(act: () => T): T {

@@ -16,6 +16,7 @@ export { Outlet } from "./server/limits/outlet.ts";
 export { Place, type SendReceipt } from "./server/limits/place.ts";
 export { freeAnswerBytes, Room } from "./server/limits/room.ts";
 export { createUsageTable, Share } from "./server/limits/share.ts";
+export { progressBytes } from "./server/limits/stalls.ts";
 export { queuedLength } from "./server/send-queue.ts";
 export type { SparedCalls } from "./server/server.ts";
 export { RpcServer } from "./server/server.ts";

@@ -103,7 +103,7 @@ test("a long answer becomes JSON in turns, so that others have theirs, and as th
   const body = await (await fetch(url, { method: "POST", body: "{}" })).text();
   const { serviceMethods } = await loadServices();
   const whole = serviceMethods.find(({ path }) => path === "/etcdserverpb.KV/Range");
-  assert.ok(body === whole?.toJson(answer), `${body.length} characters`);
+  assert.ok(body === whole?.toJson([answer]), `${body.length} characters`);
   assert.ok(made.size >= body.length / 128_000, `${made.size} turns`);
   assert.ok(Math.max(...made.values()) <= 128_000);
   // For a client that does not read, output stops when the buffers are full. It can disconnect.

@@ -42,7 +42,6 @@ function open(messageBytesMax = 1000) {
     closed: () => {
       isClosed = true;
     },
-    drained: () => undefined,
   });
   const all = (): string => Buffer.concat(sent).toString("hex");
   return { socket, end, messages, all, holds: () => undefined, closed: () => isClosed };
@@ -169,6 +168,17 @@ test("nothing leaves behind the close frame, and the reader learns of the end", 
   await until("the end", closed);
 });
 
+test("a message is sent in fragments, and a pong may come between them", async () => {
+  const { socket, end, all } = open();
+  end.send("a", false);
+  socket.push(frame(9, ""));
+  await until("the pong", () => all().endsWith("8a00"));
+  end.send("b", false);
+  end.send("c");
+  end.send("d");
+  assert.equal(all(), "0101618a00000162800163810164");
+});
+
 test("a client that takes its pongs again does not undo a pause", async () => {
   let take: () => void = () => assert.fail("nothing was written");
   const socket = new Duplex({
@@ -185,7 +195,6 @@ test("a client that takes its pongs again does not undo a pause", async () => {
     message: () => undefined,
     holds: () => undefined,
     closed: () => undefined,
-    drained: () => undefined,
   });
   const drain = async (): Promise<void> => {
     take();

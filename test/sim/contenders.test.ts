@@ -50,7 +50,7 @@ class LineStory extends Story {
     const call: Call = {
       cancel: client.unary(path, request, origin, (failure, answer) => {
         call.outcome = failure?.message ?? "ok";
-        call.answer = answer;
+        call.answer = answer && Buffer.concat(answer);
       }),
     };
     return call;

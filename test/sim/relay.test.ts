@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { joined } from "../../src/api/local/call.ts";
+import { partsOf } from "../../src/api/local/call.ts";
 import { LentMessage, type Method, Status, type StreamCall } from "../../src/rpc/index.ts";
 import { metadataOf, SimThread } from "./ports/thread.ts";
 import type { SimRandom } from "./random.ts";
@@ -53,7 +53,8 @@ class Scene {
       path: "/t/Unary",
       metadata: metadataOf(["token", token]),
       respond: (message) => {
-        assert.ok(Buffer.concat([Buffer.from(token), request]).equals(joined(message)));
+        const answer = Buffer.concat(partsOf(message));
+        assert.ok(Buffer.concat([Buffer.from(token), request]).equals(answer));
         ended();
       },
       fail: (code, message) => {
@@ -71,7 +72,8 @@ class Scene {
     const sent = Array.from({ length: this.random.below(40) }, () => this.message());
     let received = 0;
     const stream = this.thread.open("/t/Stream", {
-      message: (bytes) => {
+      message: (parts) => {
+        const bytes = Buffer.concat(parts);
         assert.ok(sent[received++]?.equals(bytes), "messages arrive whole and in order");
         if (!this.random.chance(30)) return;
         stream.readable = false;

@@ -124,8 +124,8 @@ export class RecipeStore {
     let failure: LocalFailure | undefined;
     let wake = (): void => undefined;
     const stream: LocalStream = this.#client.stream("/etcdserverpb.Watch/Watch", this.#origin, {
-      message: (bytes) => {
-        arrived.push(rpcpb.decodeWatchResponse(bytes));
+      message: (parts) => {
+        arrived.push(rpcpb.decodeWatchResponse(Buffer.concat(parts)));
         stream.readable = false;
         wake();
       },
@@ -180,9 +180,9 @@ export class RecipeStore {
   #unary(path: string, request: Uint8Array): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const signal = this.#signal;
-      const giveUp = this.#client.unary(path, request, this.#origin, (failure, message) => {
+      const giveUp = this.#client.unary(path, request, this.#origin, (failure, parts = []) => {
         signal.removeEventListener("abort", abort);
-        if (failure === undefined) resolve(message as Uint8Array);
+        if (failure === undefined) resolve(Buffer.concat(parts));
         else reject(passedOn(failure));
       });
       const abort = (): void => {

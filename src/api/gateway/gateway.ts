@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import { discarded } from "../../collector/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { loadServices, ProtoError, type ServiceMethod } from "../../proto/index.ts";
-import { type Method, Room, type SendReceipt, Status } from "../../rpc/index.ts";
+import { type Method, queuedLength, Room, type SendReceipt, Status } from "../../rpc/index.ts";
 import { type HttpRequest, type HttpResponse, OpenRequests } from "../http/index.ts";
 import {
   LocalClient,
@@ -24,15 +24,19 @@ import { JsonSplitter, ValueTooLong } from "./json-splitter.ts";
 import { originOf } from "./origin.ts";
 import { RequestFeed, type Writes } from "./request-feed.ts";
 import {
-  drainedOrClosed,
-  errorBody,
+  type Framing,
+  giveBack,
   grpcHeaders,
+  inLines,
+  inMessages,
   notJson,
   notUtf8,
   overfull,
   refuse,
   StreamAnswer,
   tooLong,
+  turnBytes,
+  writePieces,
 } from "./responses.ts";
 import { CloseCode, handshake, isWebSocketUpgrade, WebSocketEnd } from "./websocket.ts";
 
@@ -57,12 +61,9 @@ interface GatewayOptions {
 }
 
 const prefix = "/v3/";
-/** A response is held until the client has read it. This size takes about 1 s to convert. */
+/** A response is held until the client has read it. */
 const answerBytesMax = 64 << 20;
 const heldBytesMax = 512 << 20;
-
-/** A response up to this size is converted in one turn and gets a Content-Length, as in Go. */
-const turnBytes = 64 * 1024;
 
 /** etcd's text. */
 const nameIgnored =
@@ -135,17 +136,20 @@ export class Gateway {
       return;
     }
     const origin = this.#origin(request);
-    const reply: LocalReply = (failure, answer, receipt) => {
+    const reply: LocalReply = (failure, answer = [], receipt) => {
       if (failure !== undefined) {
         refuse(response, failure);
         return;
       }
-      this.#respond(method, answer as Uint8Array, response, receipt)
+      this.#respond(method, answer, response, receipt)
         .catch((error: unknown) => {
           if (response.headersSent) response.destroy();
           else refuse(response, notJson(error));
         })
-        .finally(() => receipt?.done());
+        .finally(() => {
+          receipt?.done();
+          giveBack(answer);
+        });
     };
     const cancel = this.#client.unary(method.path, message, origin, reply, this.#slow(response));
     response.on("close", cancel);
@@ -158,11 +162,11 @@ export class Gateway {
   /** Sends a unary response. Rejects if it cannot be converted to JSON. */
   async #respond(
     method: ServiceMethod,
-    answer: Uint8Array,
+    answer: readonly Uint8Array[],
     response: HttpResponse,
     receipt: SendReceipt | undefined,
   ): Promise<void> {
-    const { byteLength } = answer;
+    const byteLength = queuedLength(answer);
     if (byteLength > (this.#options.answerBytesMax ?? answerBytesMax)) {
       refuse(response, tooLong(byteLength));
       return;
@@ -181,22 +185,13 @@ export class Gateway {
     });
     response.on("close", () => held.close());
     held.hold(byteLength);
-    for (const piece of method.toJsonPieces(answer)) {
+    await writePieces(method.toJsonPieces(answer), response, this.#options.clock, (piece) => {
       // Send the headers with the first piece, so that an earlier failure can set the status.
       if (!response.headersSent) response.writeHead(200, grpcHeaders);
-      const isRead = piece === "" || response.write(piece);
       receipt?.sent(piece.length);
-      if (!isRead) await drainedOrClosed(response);
-      // The socket may drain within this turn, so always yield.
-      await this.#turn();
-      if (response.destroyed) return;
-    }
-    response.end();
-  }
-
-  /** Yields to the event loop. */
-  #turn(): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.soon(resolve));
+      return response.write(piece);
+    });
+    if (!response.destroyed) response.end();
   }
 
   /**
@@ -228,25 +223,8 @@ export class Gateway {
    * `{"result":...}`. The end of the body only half-closes the stream, so a watch continues.
    */
   #stream(method: ServiceMethod, request: HttpRequest, response: HttpResponse): void {
-    const answers = new StreamAnswer(method, response);
     const feed = new RequestFeed(request, this.#options.clock);
-    const sink: StreamSink = {
-      message: (bytes) => {
-        if (!answers.send(bytes)) stream.readable = false;
-        if (answers.isOver) stream.cancel();
-      },
-      end: (failure) => answers.end(failure),
-      hold: (isHeld) => feed.hold(isHeld),
-    };
-    const origin = this.#origin(request);
-    const stream = this.#client.stream(method.path, origin, sink, this.#slow(response));
-    response.on("drain", () => {
-      stream.readable = true;
-    });
-    const stop = (failure: LocalFailure): void => {
-      stream.cancel();
-      answers.end(failure);
-    };
+    const { stream, stop } = this.#openStream(method, request, inLines(response), feed);
     const held = this.#memory.open(() => stop(overfull));
     response.on("close", () => {
       stream.cancel();
@@ -304,19 +282,11 @@ export class Gateway {
     // An upgrade comes over HTTP/1.1 only.
     (response as ServerResponse).detachSocket(socket);
     if ("head" in answer) socket.write(answer.head);
-    const fail = (failure: LocalFailure | undefined): void => {
-      if (failure !== undefined) end.send(JSON.stringify({ error: errorBody(failure) }));
-      end.close(failure === undefined ? CloseCode.normal : CloseCode.internal);
-    };
     const splitter = new JsonSplitter(this.#bodyBytesMax);
     const held = this.#memory.open(() => {
       stream.cancel();
       end.close(CloseCode.later);
     });
-    const stop = (failure: LocalFailure): void => {
-      stream.cancel();
-      fail(failure);
-    };
     const write = (json: string): void => this.#write(method, json, stream, stop);
     function* writeMessage(payload: Uint8Array): Writes {
       for (const json of splitter.push(payload)) {
@@ -334,25 +304,23 @@ export class Gateway {
         stream.cancel();
         held.close();
       },
-      drained: () => {
-        stream.readable = true;
-      },
     });
     const feed = new RequestFeed(end, this.#options.clock);
     if (bearer !== undefined) request.headers.authorization = `Bearer ${bearer}`;
+    const { stream, stop } = this.#openStream(method, request, inMessages(socket, end), feed);
+  }
+
+  /** Opens the method's stream. `stop` ends it with a failure. */
+  #openStream(method: ServiceMethod, request: HttpRequest, framing: Framing, feed: RequestFeed) {
     const sink: StreamSink = {
-      message: (bytes) => {
-        try {
-          if (!end.send(`{"result":${method.toJson(bytes)}}`)) stream.readable = false;
-        } catch (error) {
-          stop(notJson(error));
-        }
-      },
-      end: fail,
+      message: (parts) => answers.send(parts),
+      end: (failure) => answers.end(failure),
       hold: (isHeld) => feed.hold(isHeld),
     };
-    const origin = this.#origin(request);
-    const stream = this.#client.stream(method.path, origin, sink, this.#slow(socket));
+    const client = this.#slow(framing.connection);
+    const stream = this.#client.stream(method.path, this.#origin(request), sink, client);
+    const answers = new StreamAnswer(method, stream, framing, this.#options.clock);
+    return { stream, stop: (failure: LocalFailure) => answers.end(failure) };
   }
 
   /** Writes a request to the stream. `stop` must end the stream. */

@@ -63,8 +63,6 @@ interface SocketSink {
   holds(bytes: number): void;
   /** Either side closed the socket. No callback follows. */
   closed(): void;
-  /** The send buffer is empty again. */
-  drained(): void;
 }
 
 /** The longest frame header: two bytes, an eight-byte length and the mask. */
@@ -85,6 +83,7 @@ export class WebSocketEnd {
   #isAmidMessage = false;
   #parts: Buffer[] = [];
   #partBytes = 0;
+  #isSendingFragments = false;
   #isOver = false;
   /** Reasons to stop reading: the owner called `pause`, or the client does not read our pongs. */
   #isHeld = false;
@@ -96,7 +95,6 @@ export class WebSocketEnd {
     this.#sink = sink;
     this.#messageBytesMax = messageBytesMax;
     socket.on("data", (bytes: Buffer) => this.#receive(bytes));
-    socket.on("drain", () => sink.drained());
     socket.on("error", () => undefined);
     socket.on("end", () => socket.end());
     socket.on("close", () => {
@@ -105,9 +103,11 @@ export class WebSocketEnd {
     });
   }
 
-  /** Returns false if the caller should wait for `drained`. */
-  send(text: string): boolean {
-    return this.#isOver || this.#write(Opcode.text, Buffer.from(text));
+  /** Sends a message, or a fragment of one. Returns false if the caller should wait for the socket's "drain". */
+  send(text: string, isLast = true): boolean {
+    const opcode = this.#isSendingFragments ? Opcode.more : Opcode.text;
+    this.#isSendingFragments = !isLast;
+    return this.#isOver || this.#write(opcode, Buffer.from(text), isLast);
   }
 
   pause(): void {
@@ -236,10 +236,10 @@ export class WebSocketEnd {
     else this.#socket.resume();
   }
 
-  #write(opcode: number, payload: Buffer): boolean {
+  #write(opcode: number, payload: Buffer, isLast = true): boolean {
     const length = payload.byteLength;
     const head = Buffer.alloc(length > 65_535 ? 10 : length > controlBytesMax ? 4 : 2);
-    head[0] = 128 | opcode;
+    head[0] = (isLast ? 128 : 0) | opcode;
     head[1] = length > 65_535 ? 127 : length > controlBytesMax ? 126 : length;
     if (length > 65_535) head.writeBigUInt64BE(BigInt(length), 2);
     else if (length > controlBytesMax) head.writeUInt16BE(length, 2);

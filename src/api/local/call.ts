@@ -112,6 +112,5 @@ export abstract class LocalCall {
   }
 }
 
-/** Joins a message's parts into one buffer. */
-export const joined = (message: MessageBytes): Uint8Array =>
-  message instanceof Uint8Array ? message : Buffer.concat(message);
+export const partsOf = (message: MessageBytes): readonly Uint8Array[] =>
+  message instanceof Uint8Array ? [message] : message;

@@ -8,7 +8,7 @@ import {
   Status,
   type UnaryCall,
 } from "../../rpc/index.ts";
-import { joined, LocalCall, type LocalFailure, type Origin, type SlowClient } from "./call.ts";
+import { LocalCall, type LocalFailure, type Origin, partsOf, type SlowClient } from "./call.ts";
 import { LocalStream, type StreamSink } from "./stream.ts";
 
 export type { LocalFailure, Origin } from "./call.ts";
@@ -16,7 +16,7 @@ export type { LocalFailure, Origin } from "./call.ts";
 /** Receives either a failure or a response. Only a caller with a `SlowClient` gets a receipt. */
 export type LocalReply = (
   failure: LocalFailure | undefined,
-  message?: Uint8Array,
+  parts?: readonly Uint8Array[],
   receipt?: SendReceipt,
 ) => void;
 
@@ -64,7 +64,7 @@ class LocalUnary extends LocalCall implements UnaryCall {
   }
 
   respond(message: MessageBytes, receipt?: SendReceipt): void {
-    if (this.finish()) this.clock.soon(() => this.#reply(undefined, joined(message), receipt));
+    if (this.finish()) this.clock.soon(() => this.#reply(undefined, partsOf(message), receipt));
     else receipt?.done();
   }
 

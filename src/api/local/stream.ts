@@ -1,12 +1,19 @@
 /** An in-process gRPC stream with backpressure in both directions. */
 
 import type { Clock } from "../../ports/index.ts";
-import type { MessageBytes, SendReceipt, StreamCall } from "../../rpc/index.ts";
-import { joined, LocalCall, type LocalFailure, type Origin, type SlowClient } from "./call.ts";
+import {
+  type MessageBytes,
+  progressBytes,
+  queuedLength,
+  type SendReceipt,
+  type StreamCall,
+} from "../../rpc/index.ts";
+import { LocalCall, type LocalFailure, type Origin, partsOf, type SlowClient } from "./call.ts";
 
 /** The client's callbacks. `message` and `end` never run inside a method of the stream. */
 export interface StreamSink {
-  message(bytes: Uint8Array): void;
+  /** Other streams may share the parts, such as the events of a watch. */
+  message(parts: readonly Uint8Array[]): void;
   /** The stream has ended. `failure` is undefined for OK. */
   end(failure: LocalFailure | undefined): void;
   /** Asks the client to pause or resume its writes. */
@@ -19,6 +26,12 @@ const queueBytesMax = 1 << 20;
 /** Requests that may wait for the handler before the client is told to stop. */
 const inboxMax = 100;
 
+interface OutboxMessage {
+  readonly parts: readonly Uint8Array[];
+  readonly bytes: number;
+  receipt: SendReceipt | undefined;
+}
+
 /** A stream whose two ends are both in this process. */
 export class LocalStream extends LocalCall implements StreamCall {
   onDrain: (() => void) | undefined;
@@ -27,11 +40,12 @@ export class LocalStream extends LocalCall implements StreamCall {
   #onEnd: (() => void) | undefined;
   readonly #inbox: Uint8Array[] = [];
   #inboxEnded = false;
-  readonly #outbox: { readonly bytes: Uint8Array; receipt: SendReceipt | undefined }[] = [];
+  readonly #outbox: OutboxMessage[] = [];
   /** The receipt of the message that made the sink pause. Its client has yet to take it. */
   #untaken: SendReceipt | undefined;
   #outcome: { readonly failure: LocalFailure | undefined } | undefined;
   #queuedBytes = 0;
+  #unreportedBytes = 0;
   #drainOwed = false;
   #isReadable = true;
   #isPaused = false;
@@ -63,6 +77,15 @@ export class LocalStream extends LocalCall implements StreamCall {
   set readable(isReadable: boolean) {
     this.#isReadable = isReadable;
     if (isReadable) this.#schedule();
+  }
+
+  /** The sink's client has taken `bytes` more. That is progress for every message that waits for it. */
+  passedOn(bytes: number): void {
+    this.#unreportedBytes += bytes;
+    if (this.#unreportedBytes < progressBytes) return;
+    this.#untaken?.sent(this.#unreportedBytes);
+    for (const { receipt } of this.#outbox) receipt?.sent(this.#unreportedBytes);
+    this.#unreportedBytes = 0;
   }
 
   /** Also frees the room of the responses that the sink has not got. */
@@ -108,10 +131,14 @@ export class LocalStream extends LocalCall implements StreamCall {
       receipt?.done();
       return false;
     }
-    const bytes = joined(message);
-    this.#outbox.push({ bytes, receipt });
+    const bytes = queuedLength(message);
+    this.#outbox.push({
+      parts: partsOf(message),
+      bytes,
+      receipt,
+    });
     receipt?.sent(0);
-    this.#queuedBytes += bytes.byteLength;
+    this.#queuedBytes += bytes;
     this.#schedule();
     if (!this.writable) this.#drainOwed = true;
     return this.writable;
@@ -185,9 +212,9 @@ export class LocalStream extends LocalCall implements StreamCall {
       this.#taken();
       const message = this.#outbox.shift();
       if (message === undefined) break;
-      this.#queuedBytes -= message.bytes.byteLength;
+      this.#queuedBytes -= message.bytes;
       this.#untaken = message.receipt;
-      this.#sink.message(message.bytes);
+      this.#sink.message(message.parts);
     }
     if (this.#outbox.length > 0) return;
     if (this.#outcome !== undefined) {

@@ -211,6 +211,10 @@ test("streams: a line an answer, also behind the end of the body", {
   await same(post("watch", { create_request: { ...from, start_revision: -1 } }, { lines: 1 }));
   const two = `${JSON.stringify({ create_request: from })} ${JSON.stringify({ progress_request: {} })}`;
   await same(post("watch", two, { lines: 2 }));
+  await same(post("kv/put", { key: text("long"), value: text("long value".repeat(30_000)) }));
+  await same(post("kv/range", { key: text("long") }));
+  const long = { key: text("long"), start_revision: 1 };
+  await same(post("watch", { create_request: long }, { lines: 2 }));
   await same(post("lease/keepalive", { ID: 7 }, { lines: 1 }));
   await same(post("lease/keepalive", { ID: 99 }, { lines: 1 }));
   // etcd never responds to this request.
@@ -284,16 +288,16 @@ async function untilCount(question: Question, count: string): Promise<void> {
 
 const patientFor = (time: string): Partial<Question> => ({ headers: { "grpc-timeout": time } });
 
-test("an answer that has no JSON fails its call, and many values of a single request are one", {
+test("the deepest request is answered, and many values of a single request are one", {
   skip,
 }, async () => {
   const ours = members[1] as Member;
   const facts = async (question: Question) => (await ask(ours, question)) as { status: number };
   await ask(ours, post("kv/put", { key: text("deep"), value: text("1") }));
-  // The response nests one level deeper than the request, which exceeds protobufjs' limit.
+  // The response nests one level deeper than a request may.
   let operation: object = { requestRange: { key: text("deep") } };
   for (let level = 0; level < 49; level++) operation = { requestTxn: { success: [operation] } };
-  assert.equal((await facts(post("kv/txn", { success: [operation] }))).status, 500);
+  assert.equal((await facts(post("kv/txn", { success: [operation] }))).status, 200);
   await ask(ours, post("kv/put", { key: text("many/1"), value: text("1") }));
   const many = JSON.stringify({ name: text("many") }).repeat(20_000);
   assert.equal((await facts(post("election/observe", many, { lines: 1 }))).status, 200);

@@ -46,8 +46,8 @@ export class Threads {
     const w = this.#cluster;
     const records: WatchRecord[] = [];
     const stream = (this.#forWatches.get(host) as SimThread).open("/etcdserverpb.Watch/Watch", {
-      message: (bytes) => {
-        const { header, ...response } = rpcpb.decodeEncodedWatchResponse(bytes);
+      message: (parts) => {
+        const { header, ...response } = rpcpb.decodeEncodedWatchResponse(Buffer.concat(parts));
         if (response.events.length > 0) w.happened("events through a thread");
         records.push({ ...response, revision: header?.revision ?? 0 } as WatchRecord);
         stream.readable = false;
