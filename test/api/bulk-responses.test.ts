@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { BulkResponses } from "../../src/api/v3/bulk-responses.ts";
 import type { LeaseId, Revision, WatchId } from "../../src/core/types.ts";
 import { rpcpb } from "../../src/proto/index.ts";
+import { LentMessage } from "../../src/rpc/index.ts";
 
 const headerAt = (revision: number, raftTerm = 3): rpcpb.ResponseHeader =>
   rpcpb.newResponseHeader({
@@ -65,4 +66,21 @@ test("watchers share the bytes of their events", () => {
   assert.equal(first[1], large);
   assert(partsOf(2, [small, large, small]).every((part, i) => part === first[i]));
   assert.equal(partsOf(3, [small, large, other]).at(-1)?.at(-1), 1);
+});
+
+test("many old events go into buffers that are used again once they are written", () => {
+  const header = headerAt(1);
+  const encode = (fill: number): LentMessage => {
+    const events = Array.from({ length: 100 }, () => Buffer.alloc(1000, fill));
+    const record = { ...rpcpb.newWatchResponse({ header }), revision: 1, events, isOld: true };
+    const message = new BulkResponses().watchEvents(header, record);
+    assert(message instanceof LentMessage);
+    assert(Buffer.concat(message).equals(rpcpb.encodeEncodedWatchResponse(record)));
+    return message;
+  };
+  const buffersOf = (message: LentMessage) => new Set([...message].slice(1).map((it) => it.buffer));
+  const first = encode(1);
+  assert(buffersOf(encode(2)).isDisjointFrom(buffersOf(first)));
+  first.onWritten();
+  assert(buffersOf(encode(3)).isSubsetOf(buffersOf(first)));
 });

@@ -3,7 +3,7 @@ import type { WatchRecord } from "../../core/mvcc/index.ts";
 import { type LeaseId, noLease } from "../../core/types.ts";
 import { rpcpb, sizeCounter, sizeId, sizeU32, Writer } from "../../proto/index.ts";
 import type { MessageBytes } from "../../rpc/index.ts";
-import { referenceBytes } from "./long-answers.ts";
+import { bufferBytes, LongAnswer, referenceBytes } from "./long-answers.ts";
 
 /** Field 1 of every response. */
 const headerTag = 0x0a;
@@ -45,7 +45,7 @@ export class BulkResponses {
       w.u32(watchIdTag);
       w.counter(watchId);
     }
-    if (isShared) return [w.bytes, ...sharedParts(record)];
+    if (isShared) return inParts(w.bytes, record);
     for (const event of events) {
       w.u32(eventTag);
       w.blob(event);
@@ -83,14 +83,24 @@ export class BulkResponses {
   }
 }
 
-/** The field `events`, encoded once for all watchers that get the same ones. Large events are not copied at all. */
-function sharedParts({ events, isOld }: WatchRecord): readonly Uint8Array[] {
+/**
+ * `head` and the field `events`. New events are encoded once for all watchers that get the same ones,
+ * and many old ones go into pooled buffers. Large events are not copied at all.
+ */
+function inParts(head: Uint8Array, { events, isOld }: WatchRecord): readonly Uint8Array[] {
   const known = encodings.get(events[0]!);
   const isSame = known?.events.length === events.length;
-  if (isSame && events.every((event, i) => event === known.events[i])) return known.parts;
+  if (isSame && events.every((event, i) => event === known.events[i]))
+    return [head, ...known.parts];
   let size = 0;
   for (const { length } of events)
     size += 1 + sizeU32(length) + (length < referenceBytes ? length : 0);
+  if (isOld === true && size >= bufferBytes) {
+    const answer = new LongAnswer();
+    answer.bytes(head);
+    answer.kvs(events, eventTag);
+    return answer.end();
+  }
   const w = new Writer(size);
   const parts: Uint8Array[] = [];
   let from = 0;
@@ -106,7 +116,7 @@ function sharedParts({ events, isOld }: WatchRecord): readonly Uint8Array[] {
   if (from < size) parts.push(w.bytes.subarray(from));
   // Old events stay in a cache, which would keep their encoding too.
   if (isOld !== true) encodings.set(events[0]!, { events, parts });
-  return parts;
+  return [head, ...parts];
 }
 
 /** Copies in a loop, which is faster than `set` for so few bytes. */

@@ -8,7 +8,7 @@ import { LentMessage } from "../../rpc/index.ts";
 /** RangeResponse: kvs. */
 export const kvTag = 0x12;
 /** The unused end of an answer's last buffer is counted nowhere, so buffers are small. */
-const bufferBytes = 64 * 1024;
+export const bufferBytes: number = 64 * 1024;
 /** Buffers kept for later, 32 MiB of them. */
 const spareMost = 512;
 /** A key-value of at least this size is sent by reference, not copied. */

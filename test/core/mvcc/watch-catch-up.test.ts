@@ -5,6 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { WatchStream } from "../../../src/core/mvcc/index.ts";
+import { RevisionTable } from "../../../src/core/mvcc/key-index/revision-table.ts";
 import { Scan } from "../../../src/core/mvcc/watch/scan.ts";
 import { mvccpb } from "../../../src/proto/index.ts";
 import { compactAll, del, type Fixture, newFixture, op, put, text, txn, watch } from "./fixture.ts";
@@ -149,7 +150,7 @@ for (const { name, keyOf, perRevision } of histories) {
 }
 
 test("scans grow with the index only as far as their memory allows", (t) => {
-  const count = 150_000;
+  const count = 100_000;
   const advance = t.mock.method(Scan.prototype, "advance").mock;
   const largestScan = (scanBytes: number): number => {
     const fixture = newFixture(undefined, all, scanBytes);
@@ -161,9 +162,33 @@ test("scans grow with the index only as far as their memory allows", (t) => {
     assert.equal(stream.take(all).flatMap(({ events }) => events).length, count);
     return Math.max(...advance.calls.map((call) => (call.this as Scan).capacity));
   };
-  assert.equal(Math.round(largestScan(all)), count / 6);
+  assert.equal(largestScan(all), 65_536);
+  t.mock.getter(RevisionTable.prototype, "size", () => 6 * 70_000);
+  assert.equal(Math.round(largestScan(all)), 70_000);
   // One scan gets half of the memory, at 90 bytes for an event.
   assert.equal(Math.round(largestScan(2 * 90 * 20_000)), 20_000);
+});
+
+test("old events share buffers, and watchers that catch up together share the events", () => {
+  const fixture = newFixture();
+  for (let i = 0; i < 1000; i++) fixture.store.put(put(scattered(i)));
+  const streams = [open(fixture), open(fixture)];
+  for (const stream of streams) stream.create(watch("k", "l", { startRevision: 1 }));
+  sync(fixture);
+  const [first = [], second = []] = streams.map((it) => it.take(all).flatMap((r) => r.events));
+  assert.equal(new Set([...first, ...second]).size, 1000);
+  assert.ok(new Set(first.map(({ buffer }) => buffer)).size < 50);
+});
+
+test("nothing keeps the events that the only watcher behind has taken", async () => {
+  const fixture = newFixture();
+  for (let i = 0; i < 1000; i++) fixture.store.put(put(scattered(i)));
+  const stream = open(fixture, 5000);
+  stream.create(watch("k", "l", { startRevision: 1 }));
+  sync(fixture);
+  const taken = stream.take(all).flatMap(({ events }) => events.map((it) => new WeakRef(it)));
+  assert.ok(taken.length > 0);
+  assert.deepEqual([await countReachable(taken), fixture.store.watches.unsyncedCount], [0, 1]);
 });
 
 test("stalled streams cost nothing while others catch up, and go on when they are read", (t) => {

@@ -25,6 +25,8 @@ const eventViewBytes = 100;
 const sparedBudgets = 2;
 /** How long a compaction waits for such a watcher. */
 const sparedMs = 60_000;
+/** The events of a batch of this many share buffers. A few would keep much more than themselves alive. */
+const manyEvents = 32;
 const noBytes = new Uint8Array(0);
 
 /** The store as the hub sees it. */
@@ -358,6 +360,9 @@ export class WatchHub {
     const batch = catchUp.peek();
     const from = this.#owed.readableFrom(watcher);
     const compacted = this.#store.compactRevision();
+    // Cached events outlive the young generation, which is costly if nobody else wants them.
+    const isCached = this.#unsynced.size > 1 || backlog.isLarge;
+    const isOneOfMany = batch.length >= manyEvents;
     const missing = new MissingRows();
     const events: Uint8Array[] = [];
     let { bytes } = catchUp;
@@ -374,12 +379,12 @@ export class WatchHub {
       // At the compact revision, only a watcher that is owed gets the previous value.
       const isShared = missed.main !== compacted || !watcher.prevKv;
       const cached = isShared ? backlog.encoded[position] : undefined;
-      const event = cached ?? this.#missedEvent(missed, missing, from, backlog.isLarge);
+      const event = cached ?? this.#missedEvent(missed, missing, from, isOneOfMany);
       if (event === undefined) continue;
       if (cached === undefined) {
         this.#encodedBytes += event.length;
         this.allocatedBytes += event.length + eventViewBytes;
-        if (isShared) backlog.keep(position, event);
+        if (isShared && isCached) backlog.keep(position, event);
       }
       events.push(event);
       bytes += event.length;

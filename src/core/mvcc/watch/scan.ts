@@ -199,6 +199,8 @@ const firstCapacity = 16_384;
 const growth = 8;
 /** One scan holds at most this share of the index's records, which bounds the number of walks. */
 const shareOfScan = 1 / 6;
+/** However small the index is, the cached scans may divide this many events among them. */
+const smallIndexEvents = 4 * firstCapacity;
 /** The cache holds this share of the index's records, or `cachedEventsMin` events. */
 const shareOfCache = 1 / 3;
 const cachedEventsMin = 16 * firstCapacity;
@@ -224,7 +226,9 @@ export class Scans {
     let scan = this.#scans.find((known) => known.serves(watcher));
     if (scan === undefined) {
       const read = this.remove(watcher, watcher.nextRevision - 1)?.events.length ?? 0;
-      const capacity = Math.max(firstCapacity, Math.min(growth * read, shareOfScan * records));
+      const own = Math.max(shareOfScan * records, smallIndexEvents / (1 + this.#scans.length));
+      const most = Math.min(own, shareOfScan * this.#recordsMax);
+      const capacity = Math.max(firstCapacity, Math.min(growth * read, most));
       scan = new Scan(tree, watcher, revision, capacity);
     }
     let room = Math.max(cachedEventsMin, shareOfCache * records) - eventsOf(scan);
