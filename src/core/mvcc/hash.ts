@@ -9,7 +9,7 @@
  *
  * The job pins the compact revision at its start, so that later compactions wait for it.
  */
-import { allocateBytes } from "../../lib/bytes/bytes.ts";
+import { GatheredCrc } from "../../lib/bytes/gathered-crc.ts";
 import type { Revision } from "../types.ts";
 import type { KeyTree } from "./key-index/key-tree.ts";
 import { decodeKeyValue } from "./key-value.ts";
@@ -20,39 +20,6 @@ import type { Crc32c, HashJob, Pin } from "./types.ts";
 const bucketName = Uint8Array.of(0x6b, 0x65, 0x79);
 
 const everything = { start: "", end: undefined };
-
-/** A call to the CRC takes longer than copying this many bytes. */
-const gatheredBytesMax = 2048;
-const bufferBytes = 32 * 1024;
-
-/** Copies small pieces together, and hashes them in one call. */
-class GatheredCrc {
-  readonly #crc32c: Crc32c;
-  readonly #buffer = allocateBytes(bufferBytes);
-  #used = 0;
-  #hash = 0;
-
-  constructor(crc32c: Crc32c) {
-    this.#crc32c = crc32c;
-  }
-
-  add(bytes: Uint8Array): void {
-    if (bytes.length > gatheredBytesMax) {
-      this.#hash = this.#crc32c(bytes, this.digest());
-      return;
-    }
-    if (this.#used + bytes.length > bufferBytes) this.digest();
-    this.#buffer.set(bytes, this.#used);
-    this.#used += bytes.length;
-  }
-
-  /** More may be added afterwards. */
-  digest(): number {
-    this.#hash = this.#crc32c(this.#buffer.subarray(0, this.#used), this.#hash);
-    this.#used = 0;
-    return this.#hash;
-  }
-}
 
 export function beginHash(options: {
   revision: Revision;

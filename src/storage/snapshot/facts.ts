@@ -6,7 +6,7 @@ import { messageOf } from "../../lib/caught.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { metaOfBucket, parseRevisionKey } from "../backend/index.ts";
 import { crc32c } from "../wal/index.ts";
-import { BoltReader } from "./bolt/reader.ts";
+import { BoltReader, type RowsHow } from "./bolt/reader.ts";
 import { SnapshotError, type SnapshotProgress } from "./types.ts";
 
 /** The values that a member restored from the file would report. */
@@ -79,7 +79,7 @@ async function scan(
       crc32c,
     });
     const history = new History();
-    for await (const [key, value] of rowsOf(reader, "key", options.progress)) {
+    await eachRevision(reader, options.progress, (key, value) => {
       const id = parseRevisionKey(key);
       if (id === undefined)
         throw damaged(path, `${Buffer.from(key).toString("hex")} is not a revision key`);
@@ -88,14 +88,13 @@ async function scan(
       } catch (error) {
         throw damaged(path, messageOf(error));
       }
-    }
-    const metaRows: Row[] = [];
-    for await (const row of rowsOf(reader, "meta")) metaRows.push(row);
+    });
+    const metaRows = (await Array.fromAsync(chunksOf(reader, "meta"))).flat();
     const meta = metaOfBucket(metaRows);
     kv.restore(history, { ...meta, currentRevision: meta.revision });
     const job = kv.hashKv(options.revision ?? 0);
     if (job.kind === "error") throw new Error(refusals[job.code] ?? job.code);
-    for await (const [key, value] of rowsOf(reader, "key", options.progress)) job.row(key, value);
+    await eachRevision(reader, options.progress, (key, value) => job.row(key, value));
     return {
       hash: job.digest(),
       hashRevision: job.revision,
@@ -116,16 +115,24 @@ const refusals: Readonly<Record<string, string>> = {
 const damaged = (path: string, what: string): SnapshotError =>
   new SnapshotError("corrupt", `${path} is damaged: ${what}`);
 
-async function* rowsOf(
+/** A row is valid only during its call. */
+async function eachRevision(
+  reader: BoltReader,
+  progress: SnapshotProgress | undefined,
+  take: (key: Uint8Array, value: Uint8Array) => void,
+): Promise<void> {
+  for await (const rows of chunksOf(reader, "key", { passing: true })) {
+    for (const [key, value] of rows) take(key, value);
+    progress?.("reading", reader.bytesRead, reader.sizeBytes);
+  }
+}
+
+async function* chunksOf(
   reader: BoltReader,
   name: string,
-  progress?: SnapshotProgress,
-): AsyncGenerator<Row> {
+  how?: RowsHow,
+): AsyncGenerator<readonly Row[]> {
   for (const bucket of await reader.buckets()) {
-    if (bucket.name !== name) continue;
-    for await (const rows of reader.rows(bucket)) {
-      yield* rows;
-      progress?.("reading", reader.bytesRead, reader.sizeBytes);
-    }
+    if (bucket.name === name) yield* reader.rows(bucket, how);
   }
 }

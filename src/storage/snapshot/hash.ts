@@ -1,5 +1,6 @@
 // Hashes the whole database for Maintenance.Hash.
 
+import { GatheredCrc } from "../../lib/bytes/gathered-crc.ts";
 import { type BackendView, stampedRows } from "../backend/index.ts";
 import { bucketsOf } from "./export.ts";
 
@@ -16,16 +17,17 @@ export async function hashDatabase(
   crc32c: (bytes: Uint8Array, seed: number) => number,
   onChunk?: () => void,
 ): Promise<number> {
-  let hash = 0;
+  const hash = new GatheredCrc(crc32c);
   for (const { name, rows } of bucketsOf(view)) {
-    hash = crc32c(Buffer.from(name), hash);
+    hash.add(Buffer.from(name));
     for await (const chunk of rows()) {
       onChunk?.();
       for (const [key, value] of chunk) {
         if (name === "meta" && ignored.has(Buffer.from(key).toString("latin1"))) continue;
-        hash = crc32c(value, crc32c(key, hash));
+        hash.add(key);
+        hash.add(value);
       }
     }
   }
-  return hash;
+  return hash.digest();
 }

@@ -1,6 +1,7 @@
 // Computes the output of `etcdutl snapshot status`.
 
 import { toLatin1 } from "../../lib/bytes/bytes.ts";
+import { GatheredCrc } from "../../lib/bytes/gathered-crc.ts";
 import type { Disk, Row } from "../../ports/index.ts";
 import { mvccpb, ProtoError } from "../../proto/index.ts";
 import { type BackendMeta, metaOfBucket, parseRevisionKey } from "../backend/index.ts";
@@ -28,20 +29,26 @@ export async function snapshotStatus(
       for await (const rows of reader.rows(metaBucket)) metaRows.push(...rows);
     }
     const keys = livingKeys(metaOfBucket(metaRows));
-    let hash = 0;
+    const hash = new GatheredCrc(crc32c);
     let revision = 0;
     for (const bucket of buckets) {
-      hash = crc32c(Buffer.from(bucket.name, "latin1"), hash);
+      hash.add(Buffer.from(bucket.name, "latin1"));
       for await (const rows of reader.rows(bucket, { passing: true })) {
         for (const [key, value] of rows) {
-          hash = crc32c(value, crc32c(key, hash));
+          hash.add(key);
+          hash.add(value);
           if (bucket.name === "key") revision = takeRow(keys, path, key, value);
         }
         options.progress?.("reading", reader.bytesRead, reader.sizeBytes);
       }
     }
-    const version = versionOf(metaRows);
-    return { hash, revision, totalKey: keys.count, totalSize: reader.sizeBytes, version };
+    return {
+      hash: hash.digest(),
+      revision,
+      totalKey: keys.count,
+      totalSize: reader.sizeBytes,
+      version: versionOf(metaRows),
+    };
   } finally {
     await reader.close();
   }
