@@ -12,6 +12,8 @@ import {
 
 /** A merge deletes a listed table only if it ends in the moment before the table is opened. */
 const attempts = 3;
+/** The binding's time depends on the number of rows more than on their bytes. */
+const fewRowsMax = 20_000;
 
 export class BulkTables {
   readonly #engine: EngineFiles;
@@ -31,10 +33,8 @@ export class BulkTables {
    * do the reading (src/storage/tables/DESIGN.md#reading). It then also reports any damage.
    */
   async open(): Promise<TableSet | undefined> {
-    const { db, dir, memtableBytes } = this.#engine;
-    // The binding reads a small engine in less time than a flush takes.
-    if ((await count(db(), "total-sst-files-size")) < memtableBytes / 4) return undefined;
-    if (!(await this.#flushed())) return undefined;
+    const { db, dir } = this.#engine;
+    if ((await this.#isSmall()) || !(await this.#flushed())) return undefined;
     for (let attempt = 1; ; attempt++) {
       const listing = String(await db().getProperty("rocksdb.sstables"));
       try {
@@ -46,6 +46,15 @@ export class BulkTables {
         return undefined;
       }
     }
+  }
+
+  /** The binding reads a small engine in less time than a flush takes. */
+  async #isSmall(): Promise<boolean> {
+    const { db, memtableBytes } = this.#engine;
+    return (
+      (await count(db(), "total-sst-files-size")) < memtableBytes / 4 &&
+      (await count(db(), "estimate-num-keys")) <= fewRowsMax
+    );
   }
 
   #flushed(): Promise<boolean> {

@@ -211,6 +211,22 @@ test("a bulk snapshot gives only the newest version of a key that fills several 
   await engine.close();
 });
 
+test("a bulk snapshot flushes many small rows, and leaves few to the binding", async (t) => {
+  const dir = folder(t);
+  const engine = await openRocksEngine(dir, { memtableBytes: 32 << 20 });
+  const rows = rowsOf(25_000, () => 10);
+  await engine.write(puts(rows.slice(0, 1000)));
+  const few = await engine.bulkSnapshot();
+  assert.deepEqual([readsTables(few), tablesIn(dir)], [false, []]);
+  await few.release();
+  await engine.write(puts(rows.slice(1000)));
+  const many = await engine.bulkSnapshot();
+  assert.ok(readsTables(many));
+  assert.deepEqual(await scanned(many), rows.map(text));
+  await many.release();
+  await engine.close();
+});
+
 test("a bulk snapshot keeps its rows when its tables are deleted", async (t) => {
   const dir = folder(t);
   const rows = rowsOf(3000, () => 500);
