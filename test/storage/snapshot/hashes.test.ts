@@ -8,8 +8,11 @@ import { encodeKeyValue } from "../../../src/core/mvcc/index.ts";
 import { noLease } from "../../../src/core/types.ts";
 import { createDisk } from "../../../src/io/index.ts";
 import type { Row } from "../../../src/ports/index.ts";
-import { encodeRevisionKey } from "../../../src/storage/backend/index.ts";
-import { snapshotHash, snapshotStatus } from "../../../src/storage/snapshot/index.ts";
+import { encodeRevisionKey, metaOfBucket } from "../../../src/storage/backend/index.ts";
+import { rowKey } from "../../../src/storage/backend/keys.ts";
+import { BackendView } from "../../../src/storage/backend/view.ts";
+import { hashDatabase, snapshotHash, snapshotStatus } from "../../../src/storage/snapshot/index.ts";
+import { MemoryEngine } from "../memory-engine.ts";
 
 const keys = 6000;
 const compactRevision = keys + 1;
@@ -51,6 +54,19 @@ test("the hashes of a file that is larger than the read buffers cover the right 
   }
   const { hash, totalKey } = await snapshotStatus(disk, path);
   assert.deepEqual([hash, totalKey], [sumOf("meta", meta, sumOf("key", revisions)), keys]);
+});
+
+test("hashDatabase covers the names of all buckets, and their rows", async () => {
+  const rows = revisions.slice(0, 200);
+  const engine = new MemoryEngine();
+  await engine.write(rows.map(([key, value]) => ({ kind: "put", key: rowKey("rev", key), value })));
+  const owner = { measures: undefined, isRetired: () => false, onReleased: () => undefined };
+  const view = new BackendView(engine.snapshot(), metaOfBucket([]), owner);
+  const upToKeys = sumOf("key", rows, crc32c("alarmauthauthRolesauthUserscluster"));
+  assert.equal(
+    await hashDatabase(view, crc32c),
+    crc32c("leasemembersmembers_removedmeta", upToKeys),
+  );
 });
 
 test("snapshotHash reuses its read buffers", async (t) => {
