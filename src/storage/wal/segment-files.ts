@@ -107,7 +107,7 @@ export class SegmentFiles {
     const end = at + bytes.byteLength;
     const parts = [bytes];
     this.#meanAppendBytes += meanWeight * (bytes.byteLength - this.#meanAppendBytes);
-    if (this.#meanAppendBytes < bulkBytes) await zeros.reserve(end);
+    if (this.#meanAppendBytes < bulkBytes) await zeros.reserve(end, this.#meanAppendBytes);
     else if (await zeros.pass(end + probeBytes.byteLength)) parts.push(probeBytes);
     await file.writeDurably(parts, at);
   }

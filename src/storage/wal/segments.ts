@@ -55,6 +55,11 @@ export function checkSequence(dir: string, segments: readonly SegmentName[]): vo
   }
 }
 
+/** A step costs a sync, so it writes the zeros for this many appends, and for at least these bytes. */
+const appendsPerStep = 32;
+const stepBytesMin = 128 * 1024;
+const pageBytes = 4096;
+
 /**
  * Writes zeros ahead of the append position (src/storage/wal/DESIGN.md#preallocation). An append
  * that would pass the zeroed area waits for the next step.
@@ -67,7 +72,7 @@ export class ZeroAhead {
   #frontier: number;
   #growing: Promise<void> | undefined;
 
-  /** `frontier` is the current size of the file. */
+  /** `frontier` is the current size of the file. The zeros stay half of the largest `step` ahead. */
   constructor(file: File, frontier: number, limit: number, step: number, onStep: () => void) {
     this.#onStep = onStep;
     this.#file = file;
@@ -76,11 +81,16 @@ export class ZeroAhead {
     this.#step = step;
   }
 
-  /** To be called before bytes up to `end` are written; starts the next step in the background. */
-  async reserve(end: number): Promise<void> {
-    while (end > this.#frontier && this.#frontier < this.#limit) await this.#grow();
+  /**
+   * To be called before bytes up to `end` are written; starts the next step in the background.
+   * `appendBytes` is the usual size of an append.
+   */
+  async reserve(end: number, appendBytes: number = 0): Promise<void> {
+    const lead = end + this.#step / 2;
+    const goal = lead + Math.max(stepBytesMin, appendsPerStep * appendBytes);
+    while (end > this.#frontier && this.#frontier < this.#limit) await this.#grow(goal);
     if (end > this.#frontier) this.#frontier = end;
-    else if (end + this.#step / 2 > this.#frontier) void this.#grow().catch(() => {});
+    else if (lead > this.#frontier) void this.#grow(goal).catch(() => {});
   }
 
   /**
@@ -104,10 +114,11 @@ export class ZeroAhead {
     await this.#growing?.catch(() => {});
   }
 
-  #grow(): Promise<void> {
+  /** Appends wait for the disk behind a step, so it ends at the first whole page after `goal`. */
+  #grow(goal: number): Promise<void> {
     if (this.#growing === undefined) {
       const from = this.#frontier;
-      const to = Math.min(this.#limit, from + this.#step);
+      const to = Math.min(this.#limit, from + this.#step, Math.ceil(goal / pageBytes) * pageBytes);
       if (to <= from) return Promise.resolve();
       this.#growing = writeZeros(this.#file, from, to)
         .then(() => {

@@ -457,7 +457,7 @@ export class Wal {
     }
     this.#runs = [];
     this.#writer.pos = 0;
-    void zeros.reserve(end);
+    void zeros.reserve(end, bytes);
     return Promise.resolve();
   }
 

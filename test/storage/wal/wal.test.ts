@@ -772,6 +772,28 @@ test("large appends write no zeros ahead except for a probe, and small ones do s
   assert.deepEqual(plain((await reopen(disk)).entries), plain(saved));
 });
 
+for (const [appendBytes, stepBytes] of [
+  [1000, 128 << 10],
+  [20_000, 32 * 20_000],
+  [200_000, 4 << 20],
+] as const) {
+  test(`appends of ${appendBytes} bytes get their zeros in steps of about ${stepBytes}`, async () => {
+    const { disk, wal } = await fresh(64_000_000);
+    const file = await disk.open(await onlySegment(disk));
+    const sizes = new Set<number>();
+    for (let index = 1; sizes.size < 5; index++) {
+      await wal.save(undefined, [entry(index, 1, "v".repeat(appendBytes))]);
+      // The step runs in the background.
+      await new Promise(setImmediate);
+      const size = await file.size();
+      assert.ok(size >= wal.savedBytes + (2 << 20));
+      sizes.add(size);
+    }
+    const [before = 0, after = 0] = [...sizes].slice(-2);
+    assert.equal(Math.round((4 * (after - before)) / stepBytes), 4);
+  });
+}
+
 test("Wal.open cuts off a torn append that was growing the file", async () => {
   const keeps: ((sector: number) => boolean)[] = [(n) => n > 0, (n) => n !== 5, (n) => n < 9];
   for (const keep of keeps) {
