@@ -16,6 +16,7 @@ export interface Outcome {
   /** The members that were not running at the trial's end. */
   readonly endedMembers: number;
   readonly longestPutSeconds: number;
+  readonly putP99Ms: number;
   /** Shows that the trouble took effect. */
   readonly evidence: string;
   /** Of the machine's processors, from the trouble's beginning on. */
@@ -36,16 +37,19 @@ export const kindOf = ({ kinds, members }: Traffic, client: number): ClientKind 
   kinds[Math.floor(client / members)];
 
 /** Of all clients, from the trouble on. A put that failed counts with the timeout, however soon it failed. */
-export function longestPutSecondsOf(
+export function putTimesOf(
   sightings: readonly Sighting[],
   { timeoutMs }: Traffic,
   trouble: Span,
-): number {
-  const longestMs = sightings
+): Pick<Outcome, "longestPutSeconds" | "putP99Ms"> {
+  const timesMs = sightings
     .filter(({ kind, atMs }) => kind === "put" && atMs >= trouble.fromMs)
     .map(({ error, tookMs }) => (error === undefined ? Math.min(tookMs, timeoutMs) : timeoutMs))
-    .reduce((longest, tookMs) => Math.max(longest, tookMs), 0);
-  return Math.round(longestMs / 100) / 10;
+    .sort((a, b) => a - b);
+  return {
+    longestPutSeconds: Math.round((timesMs.at(-1) ?? 0) / 100) / 10,
+    putP99Ms: timesMs[Math.ceil(0.99 * timesMs.length) - 1] ?? 0,
+  };
 }
 
 /** The trouble lasted for `trouble`, and the clients were observed until `nowMs`. */

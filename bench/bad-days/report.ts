@@ -29,6 +29,10 @@ const marks: Record<Verdict, string> = {
   unknown: "",
 };
 
+/** With fewer puts, one stall decides the p99. */
+const hasP99 = ({ seconds, traffic }: Row): boolean =>
+  seconds * traffic.putsPerSecond * traffic.members >= 10_000;
+
 /** NaN stands for a run without a figure. */
 function verdictOf(quoin: readonly number[], etcd: readonly number[]): Verdict {
   if ([...quoin, ...etcd].some(Number.isNaN)) return "unknown";
@@ -77,12 +81,15 @@ export function reportOf(comparisons: readonly Comparison[]): {
       comparison.row.trouble.kind === "limitedDisk"
         ? cellOf(comparison, ({ longestPutSeconds }) => longestPutSeconds)
         : "-",
+      hasP99(comparison.row) ? cellOf(comparison, ({ putP99Ms }) => putP99Ms) : "-",
     ]);
   const header = ["Quoin / etcd", "clients", ...columns.map(([, title]) => title)];
   const unknown = cells.unknown > 0 ? ` Cells without a result: ${cells.unknown}.` : "";
   const summary = `Cells in which Quoin is worse: ${cells.worse}. Better: ${cells.better}. Equal or within the spread: ${cells.same}.${unknown}`;
   const parts = [summary, table(header, lines)];
   if (limitLines.length > 0)
-    parts.push(table(["Quoin / etcd", "ended members", "longest put, s"], limitLines));
+    parts.push(
+      table(["Quoin / etcd", "ended members", "longest put, s", "p99 of puts, ms"], limitLines),
+    );
   return { text: parts.join("\n\n"), cells };
 }

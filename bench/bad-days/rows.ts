@@ -205,6 +205,13 @@ export const rows: readonly Row[] = [
   each("rolling restart", ["all"], { kind: "restart" }, { seconds: 10 }),
   each("disk of 10 MB/s", ["all"], tenMegabytes, { ...nearlyMerging, traffic: loneWriter }),
   each("disk of 10 MB/s", ["all"], tenMegabytes, { ...nearlyMerging, traffic: threeWriters }),
+  // Each member flushes at least four tables, and merges them.
+  each(
+    "disk of 20 MB/s, 100 puts of 8 kB a second",
+    ["all"],
+    { kind: "limitedDisk", limit: { of: "bytes", perSecond: 20e6 } },
+    { seconds: 190, traffic: { ...threeWriters, putsPerSecond: 33, valueBytes: 8000 } },
+  ),
   each(
     "disk of 100 writes a second",
     ["all"],

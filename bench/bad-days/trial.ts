@@ -16,8 +16,8 @@ import {
   dueMsOf,
   isBad,
   kindOf,
-  longestPutSecondsOf,
   type Outcome,
+  putTimesOf,
 } from "./figures.ts";
 import { type ClientKind, isAboutLimits, type Row, type Traffic } from "./rows.ts";
 import { createStage, type Trial } from "./stage.ts";
@@ -137,7 +137,7 @@ async function run(trial: Trial): Promise<Outcome> {
   return {
     counts,
     endedMembers: ended.length,
-    longestPutSeconds: longestPutSecondsOf(sightings, traffic, span),
+    ...putTimesOf(sightings, traffic, span),
     evidence,
     idleShare,
     errors: errorsOf(sightings, traffic),

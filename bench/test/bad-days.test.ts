@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../../rigs/checkout.ts";
-import { type Counts, countsOf, longestPutSecondsOf, type Outcome } from "../bad-days/figures.ts";
+import { type Counts, countsOf, type Outcome, putTimesOf } from "../bad-days/figures.ts";
 import { reportOf } from "../bad-days/report.ts";
 import { rows } from "../bad-days/rows.ts";
 import { cellOf, linesOf, partOf } from "../markdown.ts";
@@ -17,6 +17,7 @@ const calm: Outcome = {
   counts: { one: well },
   endedMembers: 0,
   longestPutSeconds: 0,
+  putP99Ms: 0,
   evidence: "",
   idleShare: 1,
   errors: {},
@@ -83,7 +84,7 @@ test("a cell has a verdict only beyond the spread, and only with all its runs", 
 
 test("the longest put is one from the trouble on, and a failed one counts with the timeout", () => {
   const longest = (...sightings: Sighting[]): number =>
-    longestPutSecondsOf(sightings, row.traffic, { fromMs: 10_000, toMs: 30_000 });
+    putTimesOf(sightings, row.traffic, { fromMs: 10_000, toMs: 30_000 }).longestPutSeconds;
   const others = [saw("put", 0, 9000, { tookMs: 3000 }), saw("get", 0, 20_000, { tookMs: 3000 })];
   assert.equal(longest(...others, saw("put", 8, 31_000, { tookMs: 1234 })), 1.2);
   assert.equal(longest(saw("put", 0, 20_000, { error: "refused" })), 5);
@@ -102,6 +103,15 @@ test("within limits, a member that ends and a long put count against their store
   assert.equal(cellOf(second, [limited.name], "ended members"), "0 / 1 better");
   assert.equal(cellOf(second, [limited.name], "longest put, s"), "3 / 0 **worse**");
   assert.deepEqual(cells, { better: 1, same: 4, worse: 1, unknown: 0 });
+});
+
+test("a row with many puts compares their p99", () => {
+  const busy = rows.find(({ name }) => name.startsWith("disk of 20 MB/s"))!;
+  const puts = Array.from({ length: 200 }, (_, i) => saw("put", 0, 20_000, { tookMs: 200 - i }));
+  const times = putTimesOf(puts, busy.traffic, { fromMs: 10_000, toMs: 30_000 });
+  const { text } = reportOf([{ row: busy, quoin: [{ ...calm, ...times }], etcd: [calm] }]);
+  const second = text.split("\n\n").at(-1)!;
+  assert.equal(cellOf(second, [busy.name], "p99 of puts, ms"), "198 / 0 **worse**");
 });
 
 test("each row has its own name, and the results have a place for the table", () => {
