@@ -28,7 +28,10 @@ export function memberOptions(c: ServerConfig): MemberOptions {
       periodicMs: c.corruptCheckMs,
       compactionMs: c.featureGates.get("CompactHashCheck") === true ? c.compactHashCheckMs : 0,
     },
-    compaction: { batch: c.compactionBatchLimit, sleepMs: c.compactionSleepIntervalMs },
+    compaction: {
+      batch: c.compactionBatchLimit || undefined,
+      sleepMs: c.compactionSleepIntervalMs || undefined,
+    },
     quotaBytes: c.quotaBackendBytes === 0 ? defaultQuotaBytes : c.quotaBackendBytes,
     tierBytes: tierBytes(memoryBytes),
     // Not from --quoin-memory-bytes, which may be low only to keep the caches small.

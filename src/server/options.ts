@@ -54,8 +54,11 @@ export interface MemberOptions extends MemberFlags {
   readonly leaseCheckpoints?: { readonly seconds: number } | undefined;
   /** Corruption checks. Undefined turns them off. */
   readonly checks?: CheckOptions;
-  /** --compaction-batch-limit and -sleep-interval; undefined: 1000 keys, no pause. */
-  readonly compaction?: { readonly batch: number; readonly sleepMs: number };
+  /** --compaction-batch-limit and -sleep-interval, if they are set. Without this field: whole turns, and no rests. */
+  readonly compaction?: {
+    readonly batch: number | undefined;
+    readonly sleepMs: number | undefined;
+  };
   readonly quotaBytes: number;
   /** Budget of the memory tier; undefined lets the backend choose. */
   readonly tierBytes: number | undefined;
@@ -81,6 +84,8 @@ export interface MemberOptions extends MemberFlags {
   readonly keptLogBytes?: number | undefined;
   /** Limits for the log on a small disk. Undefined on a large disk. */
   readonly diskBudget?: DiskBudget | undefined;
+  /** The size of the engine's memtable, by which the rota plans cuts. If undefined, there is no rota. */
+  readonly memtableBytes?: number | undefined;
   /** Limits on the rows that wait for the engine. Simulations use less than the defaults. */
   readonly writeBehind?:
     | Pick<BackendOptions, "dirtyBytesMax" | "batchBytes" | "lingerMs">

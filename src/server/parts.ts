@@ -225,8 +225,7 @@ function createUpkeep(parts: Omit<StateParts, "upkeep">): Upkeep {
     measures: parts.measures,
     hashes: parts.hashes,
     hashesAlways: Boolean(checks?.compactionMs),
-    compactionBatch: compaction?.batch,
-    compactionSleepMs: compaction?.sleepMs,
+    compaction,
     onFatal,
   });
 }

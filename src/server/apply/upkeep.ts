@@ -9,6 +9,7 @@ import type { Cancel, Clock, Faults, Hit, Logger } from "../../ports/index.ts";
 import { isScanCheaper, RowSizes } from "../../storage/backend/index.ts";
 import type { Measures } from "../measures.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
+import { type CompactionFlags, CompactionPace } from "./compaction-pace.ts";
 import { RowHold } from "./row-hold.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -33,16 +34,15 @@ interface UpkeepOptions {
   readonly hashes?: CompactionHashes | undefined;
   /** Whether a compaction is hashed however large its history is. */
   readonly hashesAlways?: boolean;
-  /** --compaction-batch-limit: keys per slice. Default: the keys of a turn. */
-  readonly compactionBatch?: number | undefined;
-  /** --compaction-sleep-interval: the pause after a slice that removed rows. Default: none. */
-  readonly compactionSleepMs?: number | undefined;
+  /** If undefined, a compaction takes whole turns and never rests. */
+  readonly compaction?: CompactionFlags | undefined;
   readonly onFatal: (error: Error) => void;
 }
 
 export class Upkeep {
   readonly #deps: UpkeepOptions;
   readonly #compaction: Slices;
+  readonly #pace: CompactionPace;
   readonly #watchers: Slices;
   /** Compactions applied since the start whose hash is still to be taken, in order. */
   #unhashed: { readonly at: number; readonly previous: number }[] = [];
@@ -57,8 +57,9 @@ export class Upkeep {
 
   constructor(options: UpkeepOptions) {
     this.#deps = options;
-    this.#compaction = new Slices(options, () => this.#compact(), options.compactionSleepMs ?? 0);
-    this.#watchers = new Slices(options, () => this.#catchUp(), 0);
+    this.#compaction = new Slices(options, () => this.#compact());
+    this.#pace = new CompactionPace(options.compaction ?? { batch: undefined, sleepMs: 0 });
+    this.#watchers = new Slices(options, () => this.#catchUp());
     options.state.onWatchWork = () => this.#watchers.kick();
   }
 
@@ -136,7 +137,7 @@ export class Upkeep {
     hit = faults.hit("compactAfterAcquiredBatchTxLock");
     if (hit !== undefined) await hit;
     measures.turns?.doing("compaction");
-    const step = state.kv.compactStep(this.#deps.compactionBatch ?? state.keysOfTurn);
+    const step = state.kv.compactStep(this.#pace.keys(state.keysOfTurn, begun));
     measures.indexPauseMs.observe(clock.nowMs() - begun);
     const scanMs = this.#isScanDue(step.rows) ? await this.#scanSizes() : 0;
     hit = faults.hit("compactBeforeCommitBatch");
@@ -159,7 +160,9 @@ export class Upkeep {
     if (step.rows.length > 0 || step.finished !== undefined) backend.commit();
     hit = faults.hit("compactAfterCommitBatch");
     if (hit !== undefined) await hit;
-    if (step.rows.length > 0) measures.compactionPauseMs.observe(clock.nowMs() - begun - scanMs);
+    const endedMs = clock.nowMs();
+    const tookMs = endedMs - begun - scanMs;
+    if (step.rows.length > 0) measures.compactionPauseMs.observe(tookMs);
     measures.compactedKeys += step.rows.length;
     if (step.finished !== undefined) {
       hit = faults.hit("compactAfterSetFinishedCompact");
@@ -173,7 +176,11 @@ export class Upkeep {
       logger.info("finished scheduled compaction", { "compact-revision": finished });
       this.#answerCompacted(finished);
     }
-    if (!step.idle) return step.rows.length > 0 ? "rest" : "more";
+    if (!step.idle) {
+      const restMs = this.#pace.restAfter(step.rows.length, tookMs, endedMs);
+      return restMs > 0 ? { restMs } : "more";
+    }
+    this.#pace.idle();
     const meta = state.backend.meta;
     return meta.scheduledCompactRevision > meta.finishedCompactRevision ? "later" : "idle";
   }
@@ -278,9 +285,9 @@ export class Upkeep {
 
 /**
  * When to run the next slice: "again" at once, so that fetched values are used in the same turn;
- * "more" in the next turn; "rest" after the configured pause; "later" after `pollMs`.
+ * "more" in the next turn; "later" after `pollMs`; or after `restMs`.
  */
-type Progress = "again" | "more" | "rest" | "later" | "idle";
+type Progress = "again" | "more" | "later" | "idle" | { readonly restMs: number };
 
 /** Runs one kind of work slice by slice, never twice at once. */
 class Slices {
@@ -288,16 +295,14 @@ class Slices {
   current: Promise<void> | undefined;
   readonly #deps: UpkeepOptions;
   readonly #slice: () => Promise<Progress>;
-  readonly #pauseMs: number;
   #running = false;
   /** `kick` was called during a slice, so that slice's result may be out of date. */
   #kicked = false;
   #stopped = false;
   #cancel: Cancel = () => undefined;
 
-  constructor(options: UpkeepOptions, slice: () => Promise<Progress>, pauseMs: number) {
+  constructor(options: UpkeepOptions, slice: () => Promise<Progress>) {
     this.#deps = options;
-    this.#pauseMs = pauseMs;
     this.#slice = slice;
   }
 
@@ -334,10 +339,9 @@ class Slices {
   #next(progress: Progress): void {
     if (this.#stopped) return;
     if (progress === "again") this.#turn();
-    else if (progress === "rest" && this.#pauseMs > 0) {
-      this.#cancel = this.#deps.clock.after(this.#pauseMs, () => this.#turn());
-    } else if (progress === "more" || progress === "rest" || this.#kicked)
-      this.#deps.clock.soon(() => this.#turn());
+    else if (typeof progress === "object") {
+      this.#cancel = this.#deps.clock.after(progress.restMs, () => this.#turn());
+    } else if (progress === "more" || this.#kicked) this.#deps.clock.soon(() => this.#turn());
     else {
       this.#running = false;
       if (progress === "later") this.#cancel = this.#deps.clock.after(pollMs, () => this.kick());

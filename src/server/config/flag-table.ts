@@ -120,12 +120,10 @@ const storage = {
     help: "Old revisions to keep: hours or a duration if periodic, otherwise a count. 0 keeps all.",
   }),
   compactionBatchLimit: flag("compaction-batch-limit", "int", "0", {
-    help: "Number of keys that a compaction handles in one batch. 0 means 1000.",
-    to: zeroMeans(1000),
+    help: "Number of keys that a compaction handles in one batch. 0 means 250 to 1000.",
   }),
   compactionSleepIntervalMs: flag("compaction-sleep-interval", "duration", "0s", {
-    help: "Pause between the batches of a compaction. 0 means 10ms.",
-    to: zeroMeans(10),
+    help: "Pause between the batches of a compaction. 0 means half the time that they take, up to 10ms.",
   }),
   corruptCheckMs: flag("corrupt-check-time", "duration", "0s", {
     help: "How often the leader compares the members' data. 0 turns the check off.",

@@ -87,3 +87,38 @@ test("the time of a compaction leaves out the idle time before it", async () => 
     [true, true],
   );
 });
+
+test("a paced compaction takes small slices, and the engine gets each without delay", async () => {
+  await using dir = await tempDir();
+  const options = memberOptions(dir.path, {
+    compaction: { batch: undefined, sleepMs: undefined },
+    writeBehind: { lingerMs: 3_600_000 },
+  });
+  const batches: number[] = [];
+  const openEngine = async (path: string): Promise<Engine> => {
+    const engine = await openRocksEngine(path);
+    const write = engine.write.bind(engine);
+    engine.write = (ops) => {
+      const deletes = ops.filter(({ kind }) => kind === "delete").length;
+      if (deletes > 0) batches.push(deletes);
+      return write(ops);
+    };
+    return engine;
+  };
+  // No slice has to wait while this clock stands still.
+  const clock = createClock();
+  let frozenMs: number | undefined;
+  const nowMs = (): number => frozenMs ?? clock.nowMs();
+  const member = await startMember(
+    options,
+    memberPorts({ openEngine, clock: { ...clock, nowMs } }),
+  );
+  const puts = Array.from({ length: 1000 }, () => put(member, "k", "v"));
+  const revision = Math.max(...(await Promise.all(puts)));
+  frozenMs = nowMs();
+  await compact(member, revision);
+  const [first = 0] = batches;
+  frozenMs = undefined;
+  await member.stop();
+  assert.ok(first > 0 && first <= 500, `the engine has got ${first} deletes`);
+});
