@@ -49,7 +49,7 @@ import {
   readDiskBudget,
   refuseUnfinishedRestore,
 } from "../server/index.ts";
-import { loadRocksEngine, receiveRocksEngine } from "../storage/backend/index.ts";
+import { loadRocksEngine, memtableBytesFor, receiveRocksEngine } from "../storage/backend/index.ts";
 import { crc32c } from "../storage/wal/index.ts";
 import { PlainClients } from "../tls/index.ts";
 import { allocateBeyondEnd } from "./disk/allocate.ts";
@@ -272,7 +272,8 @@ class ServerProcess {
       logger: this.#logger,
     });
     const diskBudget = await readDiskBudget(disk, this.#config.walDir ?? this.#config.dataDir);
-    const options = { ...memberOptions(this.#config), diskBudget };
+    const memtableBytes = await memtableBytesFor(`${this.#config.dataDir}/member`);
+    const options = { ...memberOptions(this.#config), diskBudget, memtableBytes };
     const tokens = createTokens({
       authToken: this.#config.authToken,
       ttlMs: this.#config.authTokenTtlMs,

@@ -345,6 +345,7 @@ function createSnapshots(
     applier,
     askPeer: parts.askPeer,
     ...kept,
+    id: node.id,
     base: markerIndex,
     commitIndex: () => node.commitIndex,
   });

@@ -14,7 +14,7 @@ export type Size = (typeof sizes)[number];
 export const sizeRules: readonly (readonly [pattern: string, size: Size])[] = [
   ["test/{operator,sim,storage}/**/mutants.test.ts", "all"],
   ["test/sim/{all-families,cli,contenders,families,handover,memory-alarm}.test.ts", "ci"],
-  ["test/sim/{recent-log,shares,sick,v2}.test.ts", "ci"],
+  ["test/sim/{recent-log,rota,shares,sick,v2}.test.ts", "ci"],
   ["test/**/*.sweep.test.ts", "ci"],
 
   // Unit tests that need root or git.

@@ -5,7 +5,7 @@
 import { decodeV2Store, type Member as MemberRecord } from "../../core/membership/index.ts";
 import type { History } from "../../core/mvcc/index.ts";
 import type { Message, Ready } from "../../core/raft/index.ts";
-import type { ClusterId, Index } from "../../core/types.ts";
+import type { ClusterId, Index, MemberId } from "../../core/types.ts";
 import { index } from "../../core/types.ts";
 import { assert } from "../../lib/assert.ts";
 import { errorOf } from "../../lib/caught.ts";
@@ -29,12 +29,14 @@ import {
   whileThereIsSpace,
 } from "./install.ts";
 import type { KeptLog } from "./kept-log.ts";
+import { type LogPoint, Rota } from "./rota.ts";
 import { OutgoingSnapshots } from "./sender.ts";
 import { UnusedSnapshots } from "./unused-snapshots.ts";
 
 interface SnapshotsOptions {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
+  readonly id: MemberId;
   readonly clusterId: ClusterId;
   readonly state: StateMachine;
   readonly wal: Wal;
@@ -102,6 +104,7 @@ export class Snapshots {
   #cutMs = Number.NEGATIVE_INFINITY;
   /** The log's `savedBytes` up to the entry that was applied when the last cut began. */
   #cutSavedBytes = 0;
+  readonly #rota: Rota | undefined;
   #markerAt: number;
   /**
    * The log is kept from this index on. It is below the marker while followers or archivers need
@@ -126,6 +129,14 @@ export class Snapshots {
     this.#cutAt = options.base;
     this.#markerAt = options.base;
     this.#engineDir = options.engineDir;
+    const { snapshotCount: roundEntries, memtableBytes } = options.options;
+    if (memtableBytes !== undefined) {
+      const pauseMs = roundEntries * pauseMsPerEntry;
+      this.#rota = new Rota(
+        { id: options.id, roundEntries, memtableBytes, pauseMs },
+        this.#point(),
+      );
+    }
     this.sender = new OutgoingSnapshots({
       ...options,
       engineDir: () => this.#engineDir,
@@ -167,13 +178,14 @@ export class Snapshots {
     this.#unused.stepped(messages);
   }
 
-  /** Starts a cut if the log has grown enough since the last one. */
+  /** Starts a cut if the log has grown enough since the last one, or if the member's slot has begun. */
   maybeCut(): void {
     const applied = this.#deps.applier.appliedIndex;
     if (this.#cutting !== undefined || this.#installing) return;
     const { snapshotCount } = this.#deps.options;
     const nowMs = this.#deps.ports.clock.nowMs();
     const enough =
+      this.#hasSlotBegun(nowMs) ||
       (applied - this.#cutAt >= snapshotCount &&
         nowMs - this.#cutMs >= snapshotCount * pauseMsPerEntry) ||
       this.#deps.wal.segmentCount >= this.#segmentsKept + segmentsBetweenCuts ||
@@ -184,6 +196,17 @@ export class Snapshots {
     this.#cutSavedBytes = this.#deps.wal.savedBytes - this.#deps.wal.bytesFrom(applied);
     this.#segmentsKept = Number.POSITIVE_INFINITY;
     this.#work(this.#cut());
+  }
+
+  #hasSlotBegun(nowMs: number): boolean {
+    if (this.#rota === undefined) return false;
+    const { state, wal } = this.#deps;
+    const voters = state.backend.meta.confState?.voters ?? [];
+    return this.#rota.advance(this.#point(), voters, wal.savedBytes - this.#cutSavedBytes, nowMs);
+  }
+
+  #point(): LogPoint {
+    return { index: this.#deps.applier.appliedIndex, bytes: this.#deps.wal.savedBytes };
   }
 
   /** On a small disk, returns the running cut if the next one is already due. Never rejects. */

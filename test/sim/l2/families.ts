@@ -205,6 +205,11 @@ export const families = {
       "log is cut during a read",
     ],
   },
+  rota: {
+    adds: "memtables are tiny, so that the voters cut their logs one after the other, and the voters change",
+    seeds: ["rota/11", "rota/33", "rota/budgets/1"],
+    troubles: ["cut in a slot", "cut in a slot, after the voters have changed"],
+  },
 } as const satisfies Record<string, Family>;
 
 export type FamilyName = keyof typeof families;

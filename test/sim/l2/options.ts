@@ -74,6 +74,7 @@ export function optionsOf(
     backlogBytes: swarm.backlogBytes,
     replayAboveBytes: swarm.replayAboveBytes ?? 64 << 20,
     keptLogBytes: swarm.keptLogBytes,
+    memtableBytes: swarm.memtableBytes,
     diskBudget: swarm.faults.has("small") ? diskBudgetOf(128 * swarm.walSegmentBytes) : undefined,
     v2: swarm.faults.has("v2") ? { compacts: true } : undefined,
     writeBehind: swarm.writeBehind,

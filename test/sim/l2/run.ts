@@ -12,6 +12,7 @@ import { startBulkClient } from "./bulk-client.ts";
 import { Clients } from "./clients.ts";
 import { type ServerModule, World2 } from "./cluster.ts";
 import { allKeys, differs } from "./compare.ts";
+import { countSlots } from "./cuts.ts";
 import { damageDisks } from "./damage.ts";
 import { DiskTrouble } from "./disk-trouble.ts";
 import { startLeaseHolders } from "./lease-holders.ts";
@@ -97,6 +98,7 @@ export async function runMembers(
     const disks = swarm.faults.has("disk") ? new DiskTrouble(w) : undefined;
     troubleMachines(w);
     if (swarm.faults.has("reread")) troubleLogReads(w);
+    if (swarm.faults.has("rota")) countSlots(w);
     await world.runAsync(
       Math.min(swarm.safetyUs, limitUs),
       () => world.events > swarm.safetyEvents,

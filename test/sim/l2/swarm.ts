@@ -163,6 +163,13 @@ const settings: Partial<Record<MemberFault, FamilySettings>> = {
     memoryLogBytes: random.pick([0, 300, 5_000]),
     recentLogBytes: random.pick([3_000, 30_000, 64 << 20]),
   }),
+  // Only a large segment gets its zeros in steps of different sizes. The damage needs fixed members.
+  rota: ({ faults, voters, walSegmentBytes }, random) => ({
+    faults: faults.has("damage") ? faults : new Set([...faults, "membership"] as const),
+    voters: Math.max(3, voters),
+    memtableBytes: random.pick([500, 5_000, 200_000]),
+    walSegmentBytes: random.chance(50) && !faults.has("small") ? 2 << 20 : walSegmentBytes,
+  }),
   peer: ({ voters }) => ({ voters: Math.max(3, voters) }),
   // The tier's hash table alone takes 196,608 bytes.
   slabs: (_, random) => ({
@@ -250,6 +257,7 @@ export interface MemberSwarm {
   readonly backlogBytes?: number;
   readonly replayAboveBytes?: number;
   readonly keptLogBytes?: number;
+  readonly memtableBytes?: number;
   readonly writeBehind?: MemberOptions["writeBehind"];
   readonly keysOfTurn?: number;
   readonly bytesOfTurn?: number;
