@@ -173,7 +173,7 @@ class UnaryTurn extends Turn {
       fail(this.call, error);
       return;
     }
-    const bytes = queuedLength(message);
+    const bytes = queuedLength(message ?? []);
     this.account.sent(bytes);
     this.call.respond(message as MessageBytes, this.receipt(bytes));
   }
