@@ -3,6 +3,7 @@
 import type { Output } from "../../cli/index.ts";
 import { goQuote } from "../../lib/text/go-quote.ts";
 import type { mvccpb, rpcpb } from "../../proto/client/index.ts";
+import { GatheredOutput } from "./gathered-output.ts";
 import {
   alarmName,
   type EndpointHashKv,
@@ -18,7 +19,7 @@ const no = unsupported("fields");
 
 export class FieldsPrinter implements Printer {
   readonly kind = "fields";
-  readonly #out: Output;
+  readonly #out: GatheredOutput;
   /** Ids in hexadecimal. */
   readonly #hex: boolean;
 
@@ -33,7 +34,7 @@ export class FieldsPrinter implements Printer {
   readonly authStatus = no;
 
   constructor(out: Output, asHex: boolean) {
-    this.#out = out;
+    this.#out = new GatheredOutput(out);
     this.#hex = asHex;
   }
 
@@ -44,7 +45,9 @@ export class FieldsPrinter implements Printer {
 
   get(r: rpcpb.RangeResponse): void {
     this.#header(r.header);
-    for (const kv of r.kvs) this.#keyValue("", kv);
+    this.#out.gather(() => {
+      for (const kv of r.kvs) this.#keyValue("", kv);
+    });
     this.#field("More", r.more);
     this.#field("Count", r.count);
   }
@@ -52,7 +55,9 @@ export class FieldsPrinter implements Printer {
   del(r: rpcpb.DeleteRangeResponse): void {
     this.#header(r.header);
     this.#field("Deleted", r.deleted);
-    for (const kv of r.prevKvs) this.#keyValue("Prev", kv);
+    this.#out.gather(() => {
+      for (const kv of r.prevKvs) this.#keyValue("Prev", kv);
+    });
   }
 
   txn(r: rpcpb.TxnResponse): void {
@@ -67,11 +72,13 @@ export class FieldsPrinter implements Printer {
 
   watch(r: rpcpb.WatchResponse): void {
     this.#header(r.header);
-    for (const event of r.events) {
-      this.#field("Type", event.type === 0 ? "PUT" : "DELETE");
-      if (event.prevKv !== undefined) this.#keyValue("Prev", event.prevKv);
-      if (event.kv !== undefined) this.#keyValue("", event.kv);
-    }
+    this.#out.gather(() => {
+      for (const event of r.events) {
+        this.#field("Type", event.type === 0 ? "PUT" : "DELETE");
+        if (event.prevKv !== undefined) this.#keyValue("Prev", event.prevKv);
+        if (event.kv !== undefined) this.#keyValue("", event.kv);
+      }
+    });
   }
 
   grant(r: rpcpb.LeaseGrantResponse): void {
@@ -95,12 +102,16 @@ export class FieldsPrinter implements Printer {
     this.#field("ID", this.#leaseId(r.id));
     this.#field("TTL", r.ttl);
     this.#field("GrantedTTL", r.grantedTtl);
-    for (const key of r.keys) this.#field("Key", goQuote(key));
+    this.#out.gather(() => {
+      for (const key of r.keys) this.#field("Key", goQuote(key));
+    });
   }
 
   leases(r: rpcpb.LeaseLeasesResponse): void {
     this.#header(r.header);
-    for (const { id } of r.leases) this.#field("ID", this.#leaseId(id));
+    this.#out.gather(() => {
+      for (const { id } of r.leases) this.#field("ID", this.#leaseId(id));
+    });
   }
 
   memberList(r: rpcpb.MemberListResponse): void {

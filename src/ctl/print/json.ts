@@ -2,18 +2,19 @@
 
 import type { Output } from "../../cli/index.ts";
 import type { rpcpb } from "../../proto/client/index.ts";
-import { goJson, type Json, omitEmpty } from "./go-json.ts";
+import { GatheredOutput } from "./gathered-output.ts";
+import { type Json, omitEmpty, writeGoJson } from "./go-json.ts";
 import type { EndpointHashKv, EndpointHealth, EndpointStatus, Printer } from "./printer.ts";
 import * as records from "./records.ts";
 
 export class JsonPrinter implements Printer {
   readonly kind = "json";
-  readonly #out: Output;
+  readonly #out: GatheredOutput;
   /** Print member and cluster ids in hexadecimal. Applies only to membership responses. */
   readonly #hex: boolean;
 
   constructor(out: Output, asHex: boolean) {
-    this.#out = out;
+    this.#out = new GatheredOutput(out);
     this.#hex = asHex;
   }
 
@@ -163,7 +164,10 @@ export class JsonPrinter implements Printer {
   }
 
   #print(value: Json): void {
-    this.#out.text(`${goJson(value)}\n`);
+    this.#out.gather(() => {
+      writeGoJson(value, (text) => this.#out.text(text));
+      this.#out.text("\n");
+    });
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { Output } from "../../cli/index.ts";
 import type { mvccpb, rpcpb } from "../../proto/client/index.ts";
+import { GatheredOutput } from "./gathered-output.ts";
 import {
   alarmName,
   type EndpointHashKv,
@@ -13,17 +14,19 @@ import { roleLines } from "./role.ts";
 import { hashKvRows, hex, leaseHex, memberRows, statusRows, type TableRows } from "./rows.ts";
 
 const newline = Buffer.from("\n");
+const putLine = Buffer.from("PUT\n");
+const deleteLine = Buffer.from("DELETE\n");
 
 /** Pads an id with spaces to 16 columns. */
 const wideHex = (id: bigint): string => hex(id).padStart(16);
 
 export class SimplePrinter implements Printer {
   readonly kind = "simple";
-  readonly #out: Output;
+  readonly #out: GatheredOutput;
   readonly #hex: boolean;
 
   constructor(out: Output, asHex: boolean) {
-    this.#out = out;
+    this.#out = new GatheredOutput(out);
     this.#hex = asHex;
   }
 
@@ -33,12 +36,16 @@ export class SimplePrinter implements Printer {
   }
 
   get(r: rpcpb.RangeResponse, valueOnly: boolean): void {
-    for (const kv of r.kvs) this.#keyValue(kv, valueOnly);
+    this.#out.gather(() => {
+      for (const kv of r.kvs) this.#keyValue(kv, valueOnly);
+    });
   }
 
   del(r: rpcpb.DeleteRangeResponse): void {
     this.#line(String(r.deleted));
-    for (const kv of r.prevKvs) this.#keyValue(kv);
+    this.#out.gather(() => {
+      for (const kv of r.prevKvs) this.#keyValue(kv);
+    });
   }
 
   txn(r: rpcpb.TxnResponse): void {
@@ -53,11 +60,13 @@ export class SimplePrinter implements Printer {
   }
 
   watch(r: rpcpb.WatchResponse): void {
-    for (const event of r.events) {
-      this.#line(event.type === 0 ? "PUT" : "DELETE");
-      if (event.prevKv !== undefined) this.#keyValue(event.prevKv);
-      if (event.kv !== undefined) this.#keyValue(event.kv);
-    }
+    this.#out.gather(() => {
+      for (const event of r.events) {
+        this.#out.bytes(event.type === 0 ? putLine : deleteLine);
+        if (event.prevKv !== undefined) this.#keyValue(event.prevKv);
+        if (event.kv !== undefined) this.#keyValue(event.kv);
+      }
+    });
   }
 
   grant(r: rpcpb.LeaseGrantResponse): void {
@@ -86,7 +95,9 @@ export class SimplePrinter implements Printer {
 
   leases(r: rpcpb.LeaseLeasesResponse): void {
     this.#line(`found ${r.leases.length} leases`);
-    for (const { id } of r.leases) this.#line(leaseHex(id));
+    this.#out.gather(() => {
+      for (const { id } of r.leases) this.#line(leaseHex(id));
+    });
   }
 
   memberAdd(r: rpcpb.MemberAddResponse): void {
@@ -183,7 +194,8 @@ export class SimplePrinter implements Printer {
     if (this.#hex) {
       this.#line(Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&"));
     } else {
-      this.#out.bytes(Buffer.concat([bytes, newline]));
+      this.#out.bytes(bytes);
+      this.#out.bytes(newline);
     }
   }
 
