@@ -13,6 +13,7 @@ import type { mvccpb } from "../../../proto/client/index.ts";
 import * as rpcpb from "../../../proto/gen/rpcpb.ts";
 import { openClient, withClient } from "../../globals.ts";
 import { printerOf } from "../../print/index.ts";
+import { putAll } from "./put-all.ts";
 
 /** How often the number of copied keys is printed. */
 const printEveryMs = 30_000;
@@ -86,10 +87,10 @@ async function copy(source: Client, target: Client, { flags, out }: Invocation):
     const mirror = new Mirror(source, prefix, since);
     if (since === 0) {
       for await (const kvs of mirror.base()) {
-        for (const { key, value } of kvs) {
+        await putAll(kvs, async ({ key, value }) => {
           await target.kv.put(renamed(key), value);
           copied.add(1);
-        }
+        });
       }
     }
     for await (const { events } of mirror.updates()) {
