@@ -31,7 +31,10 @@ export function pages(o: PagesOptions): (q: HttpRequest, r: HttpResponse) => voi
     // No page reads a body.
     closeIfBodyIsLong(request, response);
     const gone = new AbortController();
-    response.once("close", () => gone.abort());
+    response.once("close", () => {
+      // An abort makes an exception with a stack, which a finished page does not need.
+      if (!response.writableEnded) gone.abort();
+    });
     answer(o, request, gone.signal).then(
       (a) => {
         response.writeHead(a.status, {
