@@ -171,7 +171,10 @@ export class Jobs {
       !sources.some(({ birth }) => birth === it.birth) &&
       !withAllBefore(newest).includes(it);
     if (this.#mustCopyFollow && !before.some(isOfForgottenNamesake)) {
-      assert.ok(isSettled(report), `the cluster was not followed: ${message}`);
+      // While the first storage refuses between a copy and its original, the second does so too.
+      const isFollowed =
+        isSettled(report) || (this.#settled === undefined && isRefusedCopy(report));
+      assert.ok(isFollowed, `the cluster was not followed: ${message}`);
       if (!before.some(({ birth }) => birth === newest.birth))
         world.count("restores that copy follows");
     }

@@ -56,13 +56,20 @@ const byDefault = {
 } as const;
 const asItWas = { tool: "etcdutl", hasBump: false, hasOldToken: true } as const;
 const copied = { name: "write", copies: true } as const;
+/** On other machines, a restored cluster counts as a copy for a week. Two of three steps begin a day. */
+const untilTaken = Array.from({ length: 14 }, () => copied);
 
 walks(
   "copy and verify follow a restore on new machines",
   {
     ...byDefault,
     source: "quoin",
-    steps: [copied, { name: "replaceMachine", sourceAt: -1, copies: true, verifies: true }],
+    steps: [
+      copied,
+      { name: "replaceMachine", sourceAt: -1, copies: true },
+      ...untilTaken,
+      { ...copied, verifies: true },
+    ],
   },
   "restores that copy follows",
   "verify",
@@ -117,6 +124,7 @@ walks(
     steps: [
       copied,
       "migrateAway",
+      ...untilTaken,
       { name: "tidy", copies: true },
       { name: "migrateInPlace", copies: true },
     ],
