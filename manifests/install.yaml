@@ -4111,7 +4111,11 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                       items: {type: string}
-                    replaced: {type: boolean, description: "A restore in place has brought another cluster's data since."}
+                    restoredSince:
+                      description: The last four states of other clusters that restores in place have brought.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 guard:
                   description: What the search for earlier data of this name has found. Absent once every folder is settled, and a schedule has stored in each that has data.
                   type: object
@@ -4557,6 +4561,7 @@ spec:
                           properties:
                             from: {type: string, format: date-time}
                             to: {type: string, format: date-time}
+                    mark: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "Whose data is restored, and up to where. Set once the seed has its data."}
                     requestedSource: {type: string, description: "The EtcdRestore's spec.source, as JSON."}
                     site: {type: string, description: "The Kubernetes that wrote the backup, if the lookup of a new cluster has found it."}
                     sizes:
