@@ -35,6 +35,8 @@ const dropShare = 1 / 8;
 /** The result of `readLog`. */
 export interface ReadLog {
   readonly segments: SegmentName[];
+  /** About how many bytes each segment has in records, by sequence number. */
+  readonly sizes: ReadonlyMap<number, number>;
   readonly contents: WalContents;
   readonly end: LogEnd;
   /** The index of the last entry or marker. The next segment's name is derived from it. */
@@ -59,12 +61,15 @@ export async function readLog(
   const segments = await listSegments(disk, dir);
   checkSequence(dir, segments);
   const log = new Log((segments[0] as SegmentName).firstIndex, reached, limits);
-  const end = await scanLog(disk, dir, segments, (type, data, bad, place) =>
-    log.take(type, data, bad, place),
-  );
+  const sizes = new Map<number, number>();
+  const end = await scanLog(disk, dir, segments, (type, data, bad, place) => {
+    sizes.set(place.segment.seq, place.offset + data.byteLength);
+    log.take(type, data, bad, place);
+  });
   const contents = await log.contents(dir, choose);
-  const { lastIndex, positions, terms } = log;
-  return { segments, contents, end, lastIndex, positions, terms: terms.from(contents.snapshot) };
+  const { lastIndex, positions } = log;
+  const terms = log.terms.from(contents.snapshot);
+  return { segments, sizes, contents, end, lastIndex, positions, terms };
 }
 
 /** Reads only the member and cluster id, from the start of the oldest segment. */

@@ -66,7 +66,7 @@ export class Wal {
   #at: number;
   #planned: SegmentName;
   #savedBytes: number;
-  /** `savedBytes` at the head of each segment written since the log was opened, by sequence number. */
+  /** `savedBytes` at the head of each segment, by sequence number. It is negative for those that were full at the open. */
   readonly #heads = new Map<number, number>();
   #lastIndex: number;
   #hardState: HardState;
@@ -98,6 +98,7 @@ export class Wal {
       hardState: HardState;
       lastConfChange?: number | undefined;
       positions?: EntryPositions | undefined;
+      sizes?: ReadonlyMap<number, number>;
     },
   ) {
     this.#options = options;
@@ -108,6 +109,11 @@ export class Wal {
     this.#at = state.at;
     this.#savedBytes = state.at;
     this.#heads.set(this.#planned.seq, 0);
+    let head = 0;
+    for (const { seq } of files.segments.slice(0, -1).reverse()) {
+      head -= state.sizes?.get(seq) ?? 0;
+      this.#heads.set(seq, head);
+    }
     this.#lastIndex = state.lastIndex;
     this.#terms = state.terms;
     this.#positions =
@@ -190,6 +196,7 @@ export class Wal {
       hardState: log.contents.hardState,
       lastConfChange: log.contents.entries.findLast(isConfChange)?.index,
       positions: log.positions,
+      sizes: log.sizes,
     };
     const metadata = encodeMetadata(log.contents.metadata);
     const wal = new Wal(options, metadata, files, state);
@@ -292,11 +299,9 @@ export class Wal {
    */
   bytesFrom(index: number): number {
     const from = this.#positions.position(index);
-    let { seq } = from?.segment ?? (this.#files.segments[0] as SegmentName);
-    // Segments from before the open are taken to have the usual size.
-    let older = 0;
-    for (; !this.#heads.has(seq); seq++) older += this.#files.segmentBytes;
-    return older + this.#savedBytes - (this.#heads.get(seq) as number) - (from?.offset ?? 0);
+    const head = from && this.#heads.get(from.segment.seq);
+    if (from !== undefined && head !== undefined) return this.#savedBytes - head - from.offset;
+    return this.#savedBytes - Math.min(...this.#heads.values());
   }
 
   /** About the lowest index from which the log has at most `bytes`. */

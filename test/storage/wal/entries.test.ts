@@ -194,3 +194,14 @@ test("Wal.read names file and offset of a flipped byte, and Wal.bytesFrom measur
   await assert.rejects(wal.read(wanted(2, 20, 1 << 20)), /offset \d+: the record's checksum/);
   await wal.close();
 });
+
+test("after a restart, Wal.bytesFrom counts a segment that a large entry has overfilled", async () => {
+  const { disk, wal } = await fresh(10_000);
+  await wal.save(undefined, [entry(1, 1, "y".repeat(500_000))]);
+  for (let i = 2; i <= 30; i++) await wal.save(undefined, [entry(i, 1, "y".repeat(1000))]);
+  const before = wal.bytesFrom(1);
+  await wal.close();
+  const { wal: again } = await Wal.open(options(disk, 10_000), dir, async () => marker(0, 0));
+  assert.ok(before > 529_000 && Math.abs(again.bytesFrom(1) - before) < 1000, `${before} bytes`);
+  await again.close();
+});
